@@ -1,6 +1,6 @@
 // @module-tag slow
 
-import { execFile } from 'node:child_process'
+import { execFile, execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { promisify } from 'node:util'
@@ -118,7 +118,7 @@ test.runIf(isLinux)('a log writes, changes segments and takes checkpoints while 
   expect(await run(program)).toBe('3')
 })
 
-test("a log works under Node's permission model, which refuses threads", async () => {
+test("a log works under Node's permission model, or names the flag that it needs", async () => {
   const known = (...flags: string[]) => flags.filter(flag => process.allowedNodeEnvironmentFlags.has(flag))
   const [model] = known('--permission', '--experimental-permission')
   const program = `
@@ -126,7 +126,13 @@ test("a log works under Node's permission model, which refuses threads", async (
     await group.send('hello', { durable: true })
     await group.leave()
     console.log(process.permission.has('worker'))`
-  expect(await run(program, model, '--allow-fs-read=*', '--allow-fs-write=*', ...known('--allow-net'))).toBe('false')
+  const flags = [model, '--allow-fs-read=*', '--allow-fs-write=*', ...known('--allow-net')]
+  // Recent versions refuse a sync outside of a thread.
+  const sync = 'fs.promises.open(process.execPath).then(file => file.sync()).catch(({ code }) => console.log(code))'
+  const isRefused = execFileSync(process.execPath, [...flags, '--no-warnings', '-e', sync]).includes('ACCESS_DENIED')
+  if (isRefused) await expect(run(program, ...flags)).rejects.toThrow('Start Node.js with --allow-worker')
+  else expect(await run(program, ...flags)).toBe('false')
+  expect(await run(program, ...flags, '--allow-worker')).toBe('true')
 })
 
 test('only a log asks for a thread, and works if that fails to start', async () => {

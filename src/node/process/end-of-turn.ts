@@ -4,8 +4,8 @@
 const reads: (() => void)[] = []
 
 /**
- * A tick is cheaper than an immediate, by 4 % of a round trip on one host. But Node.js runs ticks only at the end of its
- * own callbacks, and from version 26.4 on, a turn may have none.
+ * A tick is cheaper than an immediate, by 4 % of a round trip on one host. But Node.js runs ticks only at the end of
+ * its own callbacks, and from version 26.4 on, a turn may have none.
  */
 let doTicksRunEachTurn = true
 

@@ -1,4 +1,3 @@
-import type { Group } from 'tutti'
 import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
 import { type Reader, traceBody } from '../../base/reader.js'
 import type { TurnBudget } from '../../runtime/turn-budget.js'
@@ -40,6 +39,13 @@ export interface KeyChange {
   readonly cause: WatchCause
 }
 
+/** What a watcher needs of its member. */
+interface WatcherHost {
+  readonly clock: { now(): number }
+  readonly budget: TurnBudget
+  readonly memory: { readonly cache: ValueCache }
+}
+
 interface Unread {
   change: KeyChange
   readonly mayPause: boolean
@@ -59,7 +65,7 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
   /** The number of calls of `next`. */
   progress = 0
   tookLastAtMs = 0
-  readonly #clock: { now(): number }
+  readonly #clock: WatcherHost['clock']
   readonly #budget: TurnBudget
   readonly #cache: ValueCache
   readonly #detach: () => void
@@ -77,7 +83,7 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
   #error: Error | undefined
 
   /** @param ended  called when it takes no further changes */
-  constructor({ clock, budget, memory }: Group['internals'], signal: AbortSignal | undefined, ended: () => void) {
+  constructor({ clock, budget, memory }: WatcherHost, signal: AbortSignal | undefined, ended: () => void) {
     this.#clock = clock
     this.#budget = budget
     this.#cache = memory.cache
