@@ -1,4 +1,5 @@
 // Which address of its host a port uses: docs/internals/network.md, "Choosing an address".
+import { isIP } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { TuttiError } from '../../base/errors.js'
 import type { Endpoint } from '../../base/types.js'
@@ -10,6 +11,7 @@ import {
   currentStates,
   defaultRouteInterface,
   deviceOf,
+  type Family,
   familyOf,
   hostOf,
   type InterfaceAddress,
@@ -20,6 +22,7 @@ import {
   isLoopback,
   isOnNetwork,
   isSameAddress,
+  lasting,
   sourceFor,
   stateOf,
   withoutDuplicates,
@@ -73,9 +76,10 @@ export async function addressFor(options: UdpNetworkOptions, home?: InterfaceAdd
   const own = peers && ownPeer(peers, options)
   const family = familyOf((peers ? ((own ?? peers[0])?.address ?? wanted) : address) ?? '')
   if (wanted !== undefined && (await isDown(wanted, family))) throw new NoLink(linkProblemOf(wanted))
+  const remote = peers?.filter(({ address }) => !isLoopback(address)) ?? []
+  if (wanted !== undefined && !isIP(hostOf(wanted)) && remote.length > 0) return onInterface(wanted, family, remote)
   const named = wanted ?? (own && canonical(own.address))
   if (named !== undefined) return chooseInterface(named, family)
-  const remote = peers?.filter(({ address }) => !isLoopback(address)) ?? []
   if (remote.length > 0) return towards(remote)
   if (home !== undefined) return nearest(home)
   const chosen = await chooseInterface(undefined, family, peers === undefined)
@@ -101,6 +105,20 @@ function ownPeer(peers: readonly Endpoint[], { port, isObserver }: UdpNetworkOpt
   })
 }
 
+/** The address of a named interface under which the peers list this host. Otherwise, one that can reach them. */
+async function onInterface(name: string, family: Family, peers: readonly Endpoint[]): Promise<InterfaceAddress> {
+  const usual = await chooseInterface(name, family)
+  const hosts = peers.map(({ address }) => hostOf(canonical(address)))
+  const all = withoutDuplicates(interfaceAddresses().filter(at => at.name === name && at.family === family))
+  const listed = [usual, ...all].find(at => hosts.includes(at.address))
+  if (listed !== undefined) return listed
+  if (!isLinkLocal(usual) || hosts.some(host => isOnNetwork(host, usual))) return usual
+  const routable = all.find(at => !isLinkLocal(at))
+  // No router forwards a link-local IPv6 packet. Some sandboxes do translate link-local IPv4 addresses.
+  if (routable === undefined && family === 6) throw new NoLink(linkProblemOf(name))
+  return lasting(routable ?? usual)
+}
+
 /** The address from which the system sends to the peers. If their routes differ, the default one is preferred. */
 async function towards(peers: readonly Endpoint[]): Promise<InterfaceAddress> {
   const hosts = [...new Set(peers.map(({ address }) => address))].slice(0, ROUTES_MAX)
@@ -122,7 +140,7 @@ async function towards(peers: readonly Endpoint[]): Promise<InterfaceAddress> {
     !isLinkLocal(at) &&
     stateNow(at) !== 'usable'
   const best = (isMakeshift ? interfaceAddresses().find(isAwaited) : undefined) ?? chosen
-  if (best !== undefined) return best
+  if (best !== undefined) return lasting(best)
   throw new NoLink(
     `no link of this host reaches the peers: check the cable or the Wi-Fi, the switch, DHCP and ${remedies().showRoutes}`,
   )
@@ -139,5 +157,5 @@ async function nearest(home: InterfaceAddress): Promise<InterfaceAddress> {
     usable.find(at => deviceOf(at) === deviceOf(home)) ??
     usable.find(at => deviceOf(at) === routed && at.isMulticast)
   if (chosen === undefined) throw new NoLink(linkProblemOf(home.name))
-  return chosen
+  return isSameAddress(chosen, home) ? chosen : lasting(chosen)
 }

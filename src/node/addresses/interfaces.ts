@@ -116,6 +116,15 @@ export function withoutDuplicates(addresses: readonly InterfaceAddress[]): Inter
   return addresses.filter(at => isUnique(at) || !hasSubstitute(at))
 }
 
+/** Replaces a temporary or deprecated IPv6 address with a lasting one that reaches the same hosts in the same way. */
+export function lasting(at: InterfaceAddress): InterfaceAddress {
+  const entries = at.family === 6 ? readIPv6Table().filter(({ name }) => name === at.name) : []
+  const entryOf = ({ address }: InterfaceAddress) => entries.find(entry => canonical(entry.address) === address)
+  if (!entryOf(at)?.isTransient) return at
+  const isLasting = (entry?: IPv6Entry): boolean => entry?.state === 'usable' && !entry.isTransient
+  return interfaceAddresses().find(each => isLasting(entryOf(each)) && isOnNetwork(each.address, at)) ?? at
+}
+
 /** The name of the device. Linux lists an address with a label, such as eth0:1, as an interface of its own. */
 export const deviceOf = ({ name }: InterfaceAddress): string => name.split(':', 1)[0]
 
@@ -154,15 +163,15 @@ export async function chooseInterface(
     const loopback = usable.find(each => each.loopback)
     const routed = byReach.find(each => each.name === name) ?? byReach.find(each => deviceOf(each) === name)
     const chosen = routed ?? (needsMulticast ? byReach[0] : undefined) ?? loopback
-    if (chosen) return chosen
+    if (chosen) return lasting(chosen)
     throw new TuttiError(
       'ERR_TUTTI_INTERFACE',
       `This host has no IPv${family} address: configure one, or use the other IP version. ${listing(all)}`,
     )
   }
   const plain = wanted.replace(/%.*$/, '')
-  const chosen =
-    withoutDuplicates(usable).find(each => each.name === wanted) ?? usable.find(each => each.address === plain)
+  const named = withoutDuplicates(usable).find(each => each.name === wanted)
+  const chosen = named ? lasting(named) : usable.find(each => each.address === plain)
   if (chosen) return chosen
   // The system lists only 127.0.0.1, but except on macOS all of 127.0.0.0/8 belongs to this host. So several members
   // can share a port.

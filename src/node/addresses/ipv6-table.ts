@@ -12,19 +12,25 @@ export interface IPv6Entry {
   readonly name: string
   readonly index: number
   readonly state: AddressState
+  /** It is temporary (RFC 8981) or deprecated, so the host is going to lose it. */
+  readonly isTransient: boolean
 }
 
+const IFA_F_TEMPORARY = 0x01
 const IFA_F_OPTIMISTIC = 0x04
 const IFA_F_DADFAILED = 0x08
+const IFA_F_DEPRECATED = 0x20
 const IFA_F_TENTATIVE = 0x40
 
 /** Unlike Node's list, the table includes the interfaces that have no carrier. */
 export function readIPv6Table(): IPv6Entry[] {
   const lines = attempt(() => readFileSync('/proc/net/if_inet6', 'utf8').match(/.+/g)) ?? []
   return lines.map(line => {
-    const [digits, index, , , flags, name] = line.split(/\s+/)
+    const [digits, index, , , hexFlags, name] = line.split(/\s+/)
     const address = digits.replace(/.{4}(?!$)/g, '$&:')
-    return { address, name, index: Number.parseInt(index, 16), state: stateFrom(Number.parseInt(flags, 16)) }
+    const flags = Number.parseInt(hexFlags, 16)
+    const isTransient = (flags & (IFA_F_TEMPORARY | IFA_F_DEPRECATED)) !== 0
+    return { address, name, index: Number.parseInt(index, 16), state: stateFrom(flags), isTransient }
   })
 }
 

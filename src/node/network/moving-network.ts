@@ -311,9 +311,11 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
 
   /** Whether to choose the address again. @param isQuiet  no other host has been heard for a second */
   #mayBeMisplaced(isUp: boolean, isQuiet: boolean): boolean {
-    if (this.#options.interface !== undefined) return !isUp
+    const listsOtherHosts = this.#resolver?.endpoints.some(({ address }) => !isLoopback(address))
+    // The interface may have got the address that `peers` lists only after another one.
+    if (this.#options.interface !== undefined) return !isUp || (listsOtherHosts === true && isQuiet)
     // While the names of other hosts are unknown, the remaining peers would lead to loopback.
-    if (this.#resolver?.endpoints.every(({ address }) => isLoopback(address))) return !isUp && this.#home === undefined
+    if (listsOtherHosts === false) return !isUp && this.#home === undefined
     const knowsHosts = this.#resolver !== undefined || this.#home !== undefined
     const { at } = this.inner
     // Every link has a link-local IPv6 address before it has any other, even the link to a container.
