@@ -137,6 +137,7 @@ const LAYERS = {
   sim: {
     layers: [
       ...BELOW_RUNTIME,
+      'network-decorator',
       'pattern-tree',
       'seal',
       'paxos',
@@ -147,6 +148,8 @@ const LAYERS = {
       'group',
       'recipes',
       'integrations/bus',
+      'node/addresses/peer-resolver',
+      'node/network/silent-hosts',
     ],
     node: true,
     packages: ['pino'],

@@ -21,6 +21,7 @@ import {
   ORDERS,
   outagesWorkload,
   parseTrace,
+  podsWorkload,
   recoveryWorkload,
   replayOf,
   requestsWorkload,
@@ -47,6 +48,7 @@ const WORKLOAD_OF = {
   state: stateWorkload,
   recovery: recoveryWorkload,
   outages: outagesWorkload,
+  pods: podsWorkload,
   calls: callsWorkload,
   streams: streamsWorkload,
   topics: topicsWorkload,
@@ -110,6 +112,7 @@ export function simCommand(): Command {
     .option('--logs', 'the members keep logs in every seed (default: drawn from the seed)')
     .option('--no-logs', 'no logs in any seed')
     .option('--sealed', 'encrypt the group, and rotate its secret every three seconds')
+    .option('--peers', 'no multicast: the members know only the addresses that DNS or the group has given them')
     .option('--servers <n>', 'the servers option of all members, and the number of hosts; at least 2', atLeast(2))
     .addOption(
       new Option('--confirm <whom>', 'the confirm option of the servers; majority needs --logs and --servers').choices([
@@ -146,6 +149,7 @@ Examples:
   tutti sim --workload state --seeds 100       maps, locks, leaders and runOnce
   tutti sim --workload recovery --seeds 100    logs, power cuts, failing disks
   tutti sim --workload outages --seeds 100     recovery without an operator
+  tutti sim --workload pods --seeds 100        an orchestrator replaces pods
   tutti sim --workload byzantine --seeds 100   twins, liars and restarts
   tutti sim --workload calls --seeds 100       votes with wrong replicas
   tutti sim --workload streams --seeds 100     streams that are cut short
@@ -226,8 +230,9 @@ async function judge(file: string, flags: SimFlags): Promise<boolean> {
 }
 
 function optionsOf(flags: SimFlags): ScheduleOptions {
-  const { members, seconds, messages, faults, orders, logs, sealed, congested, votersMax, servers, confirm } = flags
-  return { members, seconds, messages, faults, orders, logs, sealed, congested, votersMax, servers, confirm }
+  const { members, seconds, messages, faults, orders } = flags
+  const { logs, sealed, peers, congested, votersMax, servers, confirm } = flags
+  return { members, seconds, messages, faults, orders, logs, sealed, peers, congested, votersMax, servers, confirm }
 }
 
 /** Turns an error that the simulator throws for its options into a usage error. */

@@ -14,6 +14,8 @@ export const NAMES = {
   machines: 'group.watchTask',
   /** Safe sends wait in a minority, and a sole survivor's first view has no entries of the dead. */
   minorities: 'group.mayConfirm',
+  /** Every member shows a newcomer that its group runs, and broken links are named however many they are. */
+  newcomers: 'version',
   /** Protocols pass unread messages. */
   parking: 'group.readAheadDuring',
   /** Metadata, and the reasons of departures. */

@@ -71,14 +71,12 @@ export function congest(sim: Simulation, { kind, link, host }: Congestion): () =
 /** The congestion of a workload that draws its faults while it runs. */
 export class Congester {
   readonly #sim: Simulation
-  readonly #hosts: readonly string[]
   readonly #random: SeededRandom | undefined
   #ends: (() => void)[] = []
   #strikes = 0
 
-  constructor(sim: Simulation, hosts: readonly string[], options: CongestionOptions) {
+  constructor(sim: Simulation, options: CongestionOptions) {
     this.#sim = sim
-    this.#hosts = hosts
     this.#random = congestionRandom(sim.seed, options)
   }
 
@@ -91,12 +89,12 @@ export class Congester {
   }
 
   /** In a congested seed, replaces the last faults of the switch with one or two new ones, until `heal`. */
-  strike(): void {
+  strike(hosts: readonly string[]): void {
     const random = this.#random
     if (random === undefined) return
     for (const end of this.#ends) end()
     this.#ends = Array.from({ length: 1 + random.below(2) }, () => {
-      const congestion = congestionOf(random.pick(LINK_FAULT_KINDS), this.#hosts, random)
+      const congestion = congestionOf(random.pick(LINK_FAULT_KINDS), hosts, random)
       this.#strikes++
       return congest(this.#sim, congestion)
     })

@@ -16,6 +16,7 @@ import { shards } from '../recipes/shards.js'
 import { transactions } from '../recipes/transactions.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import { checkOptions } from '../runtime/options.js'
+import { PACKAGE_VERSION } from '../wire/survey.js'
 
 /** The build of tutti that a simulated application runs. */
 export interface Release {
@@ -59,7 +60,7 @@ export const THIS_RELEASE: Release = {
  */
 export function exportBuild(): Build {
   preloadByzantineMode(openByzantineMode)
-  return { ...THIS_RELEASE, Group, GroupInternals }
+  return { ...THIS_RELEASE, Group, GroupInternals, version: PACKAGE_VERSION }
 }
 
 /** Releases before 0.3 have a module for each source file. */
@@ -94,6 +95,8 @@ async function importBuild(dir: string): Promise<Build> {
 }
 
 type Build = Release & {
+  /** Absent before 0.10. */
+  readonly version?: string
   readonly Group: typeof Group
   /** Before 0.7, its members are those of `Group`. So both go by the name `group` in `Release.lacks`. */
   readonly GroupInternals?: { readonly prototype: object }

@@ -1,13 +1,17 @@
+import { forwardingTo } from '../base/network-decorator.js'
 import type { NetworkHandler, NetworkPort } from '../base/ports.js'
 import type { Endpoint } from '../base/types.js'
 import type { PacketFate, PacketLog, PacketSender } from './account/packet-log.js'
 import type { Conditions, PathFaults } from './conditions.js'
 import { SimEvent } from './event-heap.js'
+import { HostAddresses } from './host-addresses.js'
 import type { PacketCensus } from './packet-census.js'
 import type { SeededRandom } from './random.js'
 import type { BufferedPacket } from './receive-buffer.js'
 import type { RunDigest } from './run-digest.js'
 import { SimCipher } from './sim-cipher.js'
+import { SimDns } from './sim-dns.js'
+import { SimPeers } from './sim-peers.js'
 import type { SimProcess } from './sim-process.js'
 import { CallbackEvent, type SimWorld } from './sim-world.js'
 import { StepWatches } from './step-watches.js'
@@ -29,6 +33,7 @@ export interface SimNetworkOptions {
   readonly links?: Link | undefined
   readonly multicast?: boolean
   readonly reusesPorts?: boolean | undefined
+  readonly peers?: boolean | undefined
 }
 
 /** Follows each packet to each receiver, on a network without a switch. Hosts are given by name. */
@@ -80,6 +85,8 @@ export class SimNetwork {
     tcpBytes: 0,
   }
   readonly links: Links
+  readonly addresses = new HostAddresses()
+  readonly dns: SimDns
   readonly #switch: Switch
   readonly #flows = new Set<TcpFlow>()
   /** Whether the last packet passed the switch. */
@@ -90,9 +97,7 @@ export class SimNetwork {
   readonly #groups = new Map<string, Set<SimNetworkPort>>()
   /** The open ports by number, which is unique in the network. */
   readonly #ports = new Map<number, SimNetworkPort>()
-  /** The address of each host. */
-  readonly #hosts = new Map<string, string>()
-  /** The number of each host's latest port. */
+  /** The number of the latest port at each address. */
   readonly #lastPorts = new Map<string, number>()
   readonly #dead = new Set<string>()
   readonly watches = new StepWatches()
@@ -120,12 +125,17 @@ export class SimNetwork {
     this.#random = random
     this.#digest = digest
     this.links = new Links(options.bytesPerMs, options.links === undefined ? {} : options.links)
+    this.dns = new SimDns(world, this.addresses)
     this.#switch = new Switch(world, random, this.links)
   }
 
   /** Whether there are no faults besides the permanent impairment and the permanent links. */
   get healed(): boolean {
-    return this.conditions.healed && this.links.healed && this.#flows.size === 0
+    return this.conditions.healed && !this.isCongested
+  }
+
+  get isCongested(): boolean {
+    return !this.links.healed || this.#flows.size > 0
   }
 
   heal(): void {
@@ -163,15 +173,10 @@ export class SimNetwork {
    */
   open(process: SimProcess, multicastAddress: string, sender: PacketSender): SimNetworkPort {
     this.switchOn(process.name)
-    let address = this.#hosts.get(process.name)
-    if (address === undefined) {
-      const n = this.#hosts.size + 1
-      address = `10.0.${n >> 8}.${n & 255}`
-      this.#hosts.set(process.name, address)
-    }
-    const last = this.options.reusesPorts ? this.#lastPorts.get(process.name) : undefined
+    const address = this.addresses.of(process.name)
+    const last = this.options.reusesPorts ? this.#lastPorts.get(address) : undefined
     const endpoint = { address, port: last === undefined || this.#ports.has(last) ? 40_000 + this.#opened++ : last }
-    this.#lastPorts.set(process.name, endpoint.port)
+    this.#lastPorts.set(address, endpoint.port)
     let group = this.#groups.get(multicastAddress)
     if (group === undefined) {
       group = new Set()
@@ -183,8 +188,18 @@ export class SimNetwork {
     return port
   }
 
-  shareAddress(name: string, owner: string): void {
-    this.#hosts.set(name, this.#hosts.get(owner)!)
+  /** Undefined on a network on which a multicast reaches every process of the group. */
+  peersOf({ endpoint, process, sender, group }: SimNetworkPort): SimPeers | undefined {
+    if (!this.options.peers) return undefined
+    return new SimPeers(endpoint, {
+      clock: this.#world,
+      areMembersProbed: sender.protocol !== 'byzantine',
+      lookUp: () => this.dns.lookUp(process.name),
+      endpointsAt: address => {
+        const open = [...group].map(port => port.endpoint).filter(each => each.address === address)
+        return open.length > 0 ? open : [{ address, port: 0 }]
+      },
+    })
   }
 
   close(port: SimNetworkPort): void {
@@ -196,7 +211,8 @@ export class SimNetwork {
   move(port: SimNetworkPort, isAlive: () => boolean): void {
     this.#vacated.set(port.endpoint.port, () => port.group.has(port) && isAlive())
     this.#ports.delete(port.endpoint.port)
-    port.endpoint = { ...port.endpoint, port: 40_000 + this.#opened++ }
+    port.endpoint = { address: this.addresses.of(port.process.name), port: 40_000 + this.#opened++ }
+    port.peers?.onMoved(port.endpoint)
     this.#ports.set(port.endpoint.port, port)
     port.process.onMoved(port.endpoint)
   }
@@ -214,7 +230,7 @@ export class SimNetwork {
   /** Sends to one endpoint. If no process has it, its host refuses the datagram, unless the host is down or cut off. */
   probe(from: SimNetworkPort, to: Endpoint, bytes: Uint8Array): void {
     const port = this.at(to)
-    const host = port?.process.name ?? this.#hostAt(to.address)
+    const host = port?.process.name ?? this.addresses.hostAt(to.address)
     // On its own host, a member does not take a firewall's word.
     if (
       host !== undefined &&
@@ -267,13 +283,8 @@ export class SimNetwork {
   /** Tells the wiretap that the last datagram was for an endpoint that no process has. */
   onMisdirected({ address }: Endpoint): void {
     if (this.wiretap === undefined) return
-    const host = this.#hostAt(address)
+    const host = this.addresses.hostAt(address)
     if (host !== undefined) this.wiretap.onMisdirected(host)
-  }
-
-  #hostAt(address: string): string | undefined {
-    for (const [name, each] of this.#hosts) if (each === address) return name
-    return undefined
   }
 
   at(endpoint: Endpoint): SimNetworkPort | undefined {
@@ -315,7 +326,7 @@ export class SimNetwork {
       from.endpoint,
       plain,
       plain !== sent,
-      multicast && this.options.multicast === false ? from.group.size - 1 : 1,
+      multicast && this.options.multicast === false ? [...to].filter(port => port !== from).length : 1,
     )
     const isWatched = this.watches.see(from, plain)
     if (this.#updateSwitching()) return this.#transmitBySwitch(from, to, multicast, sent, packetBytes, isWatched)
@@ -342,8 +353,7 @@ export class SimNetwork {
   #updateSwitching(): boolean {
     const isNeeded = this.options.links !== undefined || this.options.multicast === false
     // The queues drain first, so that no packet overtakes those that wait there.
-    this.#isSwitched =
-      isNeeded || !this.links.healed || this.#flows.size > 0 || (this.#isSwitched && !this.#switch.isIdle)
+    this.#isSwitched = isNeeded || this.isCongested || (this.#isSwitched && !this.#switch.isIdle)
     return this.#isSwitched
   }
 
@@ -544,6 +554,10 @@ export class SimNetworkPort implements NetworkPort {
   readonly sender: PacketSender
   readonly cipher: SimCipher
   readonly group: Set<SimNetworkPort>
+  /** Exists if the member knows only the addresses that a real one with `peers` would know. */
+  readonly peers: SimPeers | undefined
+  /** Gets the argument of each call of `reach`. */
+  onReach: ((endpoints: readonly Endpoint[]) => void) | undefined
   /** When the interface has sent everything handed to it so far. */
   leftMs = 0
   /** When the last packet from each sending port arrives here, by port number. */
@@ -567,19 +581,38 @@ export class SimNetworkPort implements NetworkPort {
     this.path = process.path
     this.packetBytes = network.options.packetBytes
     this.receiveBufferBytes = network.options.receiveBufferBytes
+    this.peers = network.peersOf(this)
   }
 
   start(handler: NetworkHandler): void {
-    this.process.start(handler)
+    const { peers } = this
+    if (peers === undefined) return this.process.start(handler)
+    const datagram: NetworkHandler['datagram'] = (bytes, from, ...rest) => {
+      peers.onHeard(from)
+      handler.datagram(bytes, from, ...rest)
+    }
+    this.process.start({ ...forwardingTo(handler), datagram })
   }
 
-  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes): void {
-    this.#send(this.group, true, bytes, offset, length, packetBytes)
+  multicast(bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes, isData = false): void {
+    const { peers } = this
+    const admitted = peers
+      ?.pollTargets(isData)
+      .filter(to => peers.admit(to, bytes.subarray(offset, offset + length), packetBytes))
+    this.#send(
+      admitted?.flatMap(to => this.#network.at(to) ?? []) ?? this.group,
+      true,
+      bytes,
+      offset,
+      length,
+      packetBytes,
+    )
   }
 
   /** The datagram leaves the port even if no process has the endpoint, so that `onTransmit` always gets it. */
   unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes): void {
-    const port = this.#network.at(to)
+    const isHeldBack = this.peers?.admit(to, bytes.subarray(offset, offset + length), packetBytes) === false
+    const port = isHeldBack ? undefined : this.#network.at(to)
     this.#send(port === undefined ? [] : [port], false, bytes, offset, length, packetBytes)
     if (port === undefined && !this.process.stopped && !this.#isClosed) this.#network.onMisdirected(to)
   }
@@ -590,11 +623,14 @@ export class SimNetworkPort implements NetworkPort {
 
   probe(to: Endpoint, bytes: Uint8Array): void {
     if (this.process.stopped || this.#isClosed) return
+    this.peers?.onProbe(to)
     this.#network.probe(this, to, bytes)
   }
 
-  /** Has no effect: only a network without multicast needs the endpoints. */
-  reach(): void {}
+  reach(endpoints: readonly Endpoint[]): void {
+    this.peers?.reach(endpoints)
+    this.onReach?.(endpoints)
+  }
 
   /** Resolves at once: everything sent is on the way already. */
   async close(): Promise<void> {

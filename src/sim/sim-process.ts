@@ -82,6 +82,14 @@ export class SimProcess implements ClockHost {
     return this.#stopped
   }
 
+  get isStarted(): boolean {
+    return this.#handler !== undefined
+  }
+
+  get isPaused(): boolean {
+    return this.nowMs < this.#pausedUntilMs
+  }
+
   /** Whether the process has deferred callbacks that can run now. */
   get urgent(): boolean {
     return !this.#stopped && this.#deferred.length > 0 && this.#pausedUntilMs <= this.nowMs

@@ -13,9 +13,10 @@ import type { PacketLog } from './account/packet-log.js'
 import { AgreementTap, type Voters } from './agreement-tap.js'
 import { checkTrace, type Violation } from './checkers/index.js'
 import { checkCopies, type OpenedCopy } from './cluster/copies/checkers.js'
-import { Conditions, type CutOptions, type Impairment, type Scope } from './conditions.js'
+import { Conditions, type CutOptions, type Impairment, type PathFaults, type Scope } from './conditions.js'
 import { type Processors, SharedCores } from './cores.js'
 import { Disks } from './disks.js'
+import type { HostAddresses } from './host-addresses.js'
 import { internalsOf } from './internals.js'
 import { Outsider } from './outsider.js'
 import type { PacketCensus } from './packet-census.js'
@@ -24,6 +25,7 @@ import type { BufferedPacket } from './receive-buffer.js'
 import { Recorder } from './recorder.js'
 import { RunDigest } from './run-digest.js'
 import type { SimDisk } from './sim-disk.js'
+import type { SimDns } from './sim-dns.js'
 import { type NetworkTotals, SimNetwork, type SimNetworkPort, type Wiretap } from './sim-network.js'
 import { SimProcess } from './sim-process.js'
 import { CallbackEvent, SimWorld } from './sim-world.js'
@@ -54,6 +56,11 @@ export interface SimulationOptions extends Impairment {
    * Default: true.
    */
   readonly multicast?: boolean
+  /**
+   * @internal If true, the network has no multicast, and all members have the name of `dns` in `peers`. They reach only
+   *   the addresses that they have looked up or learnt, and `move` changes the address of a host.
+   */
+  readonly peers?: boolean | undefined
   /**
    * If true, a member gets the endpoint of the previous one on its host if that is free, as on a real host. By default
    * it gets a new one.
@@ -135,8 +142,15 @@ export class Simulation {
   #isClosed = false
 
   constructor(options: SimulationOptions = {}) {
-    const { seed = 1, latencyMs = [0.05, 0.5], bytesPerMs = 125_000, path, processors, ...others } = options
-    const { packetBytes = 1400, receiveBufferBytes = 212_992, links, multicast = true, reusesPorts, ...always } = others
+    const { seed = 1, latencyMs = [0.05, 0.5], bytesPerMs = 125_000, path, processors, peers, ...others } = options
+    const {
+      packetBytes = 1400,
+      receiveBufferBytes = 212_992,
+      links,
+      multicast = !peers,
+      reusesPorts,
+      ...always
+    } = others
     if (!Number.isSafeInteger(seed) || seed < 0)
       throw new RangeError(`seed must be an integer from 0 to 2^53 - 1, not ${seed}`)
     if (typeof multicast !== 'boolean') throw new TypeError(`multicast must be true or false, not ${multicast}`)
@@ -150,7 +164,7 @@ export class Simulation {
     this.#world = new SimWorld(() => this.#lives.some(life => life.process.urgent))
     this.#conditions = new Conditions(always)
     this.#disks = new Disks(this, seed)
-    const network = { latencyMs, bytesPerMs, packetBytes, receiveBufferBytes, links, multicast, reusesPorts }
+    const network = { latencyMs, bytesPerMs, packetBytes, receiveBufferBytes, links, multicast, reusesPorts, peers }
     this.#network = new SimNetwork(network, this.#world, this.#random.fork(), this.#conditions, this.#digest)
     this.#network.onTransmit = (from, bytes, plain) => {
       this.#outsider?.capture(bytes)
@@ -176,6 +190,31 @@ export class Simulation {
 
   get traffic(): Readonly<NetworkTotals> {
     return this.#network.traffic
+  }
+
+  /** @internal */
+  get addresses(): HostAddresses {
+    return this.#network.addresses
+  }
+
+  /** @internal With the option `peers`, members find the hosts that this lists. */
+  get dns(): SimDns {
+    return this.#network.dns
+  }
+
+  /** @internal Whether a link is shaped, or a TCP flow competes for one. */
+  get isCongested(): boolean {
+    return this.#network.isCongested
+  }
+
+  /** @internal */
+  get latencyMsMax(): number {
+    return this.#network.options.latencyMs[1]
+  }
+
+  /** @internal The faults on the path from one host to another. */
+  way(from: string, to: string): Readonly<PathFaults> {
+    return this.#conditions.way(from, to)
   }
 
   /**
@@ -431,7 +470,7 @@ export class Simulation {
 
   /** @internal Gives a new host the address of another, so that members take the two for one. */
   shareAddress(name: string, owner: string): void {
-    this.#network.shareAddress(name, owner)
+    this.addresses.assign(name, this.addresses.of(owner))
   }
 
   /** @internal Sets the time of day ahead of simulated time, for the processes that a host starts from now on. */
@@ -471,7 +510,12 @@ export class Simulation {
 
   /** Simulates a change of address: each member on the host gets a new endpoint. */
   move(name: string): void {
-    for (const { port, recorder } of this.#livesOf(name)) {
+    const lives = this.#livesOf(name)
+    if (this.#network.options.peers) {
+      this.addresses.move(name)
+      this.dns.onMoved(name)
+    }
+    for (const { port, recorder } of lives) {
       const { incarnation } = recorder
       this.#network.move(port, () => incarnation === undefined || recorder.incarnation === incarnation)
     }

@@ -6,9 +6,9 @@ import { familyOf } from './interfaces.js'
 import { Lookup, NoEntry } from './lookup.js'
 import { addressesOf, endpointsOf, familyError, familyOfAll, type ResolvedPeer } from './peer-addresses.js'
 
-const TICK_MS = 1_000
+export const TICK_MS = 1_000
 /** Longest interval between two rounds of look-ups. */
-const INTERVAL_TICKS_MAX = 10
+export const INTERVAL_TICKS_MAX = 10
 /** How long the first addresses may take, or a name may stay unknown, before that is reported. */
 export const REPORT_MS = 2_000
 /** The same for a name that has had addresses. Its container may be restarting. */

@@ -9,6 +9,7 @@ import { type Release, THIS_RELEASE } from '../release.js'
 import { type CrashOptions, Simulation, type SimulationOptions } from '../simulation.js'
 import type { RunAccount, Verdict } from '../workload.js'
 import { type Judgement, judge } from './checker.js'
+import { FOUNDING_CHECKERS, FoundingAuditor } from './founding-auditor.js'
 import { describe, type Observation, type Recorded } from './history.js'
 import { LOCK_CHECKERS, LockAuditor } from './lock-auditor.js'
 import { LOSS_CHECKERS, LossAuditor } from './loss-auditor.js'
@@ -61,6 +62,7 @@ interface Host<App> {
 }
 
 const LOOK_MS = 50
+const DNS_LAGS_MS = [0, 1_000, 5_000]
 
 /**
  * The hosts of one simulated group. Each runs one process at a time, and keeps its disk in between. The cluster starts,
@@ -71,6 +73,7 @@ export class SimCluster<App extends Application = Application> {
   readonly sim: Simulation
   readonly timeline: Timeline
   readonly progress = new ProgressMonitor(this)
+  readonly foundings = new FoundingAuditor(this)
   readonly locks: LockAuditor
   readonly losses: LossAuditor
   readonly timedWrites: TimedWrite[] = []
@@ -91,7 +94,11 @@ export class SimCluster<App extends Application = Application> {
 
   constructor(seed: number, options: ClusterOptions, plan: ClusterPlan<App>) {
     const { group, hosts, network } = plan
-    this.sim = new Simulation({ ...network, seed })
+    const { peers } = options
+    // With `peers`, a member that restarts takes the listed port again.
+    this.sim = new Simulation({ reusesPorts: peers, ...network, peers, seed })
+    this.sim.dns.lagMs = new SeededRandom(seed).fork().fork().fork().fork().fork().pick(DNS_LAGS_MS)
+    for (const host of hosts) if (peers) this.sim.dns.list(host)
     this.timeline = new Timeline(this.sim)
     this.#packets = options.packets && new PacketLog(this.sim, options.packets)
     if (this.#packets) this.sim.logPackets(this.#packets)
@@ -99,8 +106,9 @@ export class SimCluster<App extends Application = Application> {
     this.losses = new LossAuditor(this.sim)
     this.usesMajority = options.confirm === 'majority'
     this.#plan = plan
-    this.#site = { sim: this.sim, group, options, sharesClock: plan.sharesClock, losses: this.losses }
-    this.#congester = new Congester(this.sim, hosts, options)
+    const { sim, losses, foundings } = this
+    this.#site = { sim, group, options, sharesClock: plan.sharesClock, losses, foundings }
+    this.#congester = new Congester(this.sim, options)
     this.#upgrades = new SeededRandom(seed).fork().fork().fork().fork()
     const old = this.#upgradesByItself ? this.some(this.#upgrades, hosts) : hosts
     for (const name of hosts)
@@ -137,6 +145,11 @@ export class SimCluster<App extends Application = Application> {
     return !this.runsOlderRelease || (upgrade === false && !lacks(release, 'recovery'))
   }
 
+  /** Releases before 0.10 can overlook a running group. They are judged only alone, as a negative control. */
+  answersNewcomers(process: HostProcess): boolean {
+    return this.options.upgrade === false || !process.lacks('newcomers')
+  }
+
   get isCongested(): boolean {
     return this.#congester.isCongested
   }
@@ -152,12 +165,13 @@ export class SimCluster<App extends Application = Application> {
     return processes.length === hosts.length && processes.every(each => this.#faultOf(each, processes) === undefined)
   }
 
-  /** Applies the checkers of messages, views, losses and drills. */
+  /** Applies the checkers of messages, views, losses, foundings and drills. */
   check(): Violation[] {
     return [
       ...this.sim.check(),
       // A release before 0.7 can lose a change in silence.
       ...(this.#oldStarts === 0 ? judge(LOSS_CHECKERS, this.losses.history(this.processes)).violations : []),
+      ...judge(FOUNDING_CHECKERS, this.foundings.searches).violations,
       ...judge(PROGRESS_CHECKERS, this.progress.periods).violations,
       ...judge(LOCK_CHECKERS, this.locks.tenures).violations,
       ...judge(LAGGARD_CHECKERS, this.timedWrites).violations,
@@ -318,6 +332,7 @@ export class SimCluster<App extends Application = Application> {
     const host = this.#hosts.get(name)
     if (host !== undefined) this.#removed.set(name, host)
     this.#hosts.delete(name)
+    this.sim.dns.unlist(name)
   }
 
   /** The next process of this host runs the current release. */
@@ -333,7 +348,7 @@ export class SimCluster<App extends Application = Application> {
   /** In a congested seed, replaces the last faults of the switch by one or two new ones, until `heal`. */
   congest(): void {
     this.hasCongestion = this.isCongested
-    this.#congester.strike()
+    this.#congester.strike(this.hosts)
   }
 
   heal(): void {

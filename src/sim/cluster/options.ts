@@ -15,6 +15,10 @@ export interface ClusterOptions extends CongestionOptions {
   readonly logs?: boolean | undefined
   /** Encrypts the group: the members have a secret, and rotate it every three seconds. Default: false. */
   readonly sealed?: boolean | undefined
+  /**
+   * Takes multicast away: the members find each other through a name in `peers`, whose records may lag. Default: false.
+   */
+  readonly peers?: boolean | undefined
   /** The `votersMax` option of the members. There are more hosts than that, so the group has followers. */
   readonly votersMax?: number | undefined
   /** The `servers` option of the members, at least 2. Without `votersMax`, it is also the number of hosts. */
@@ -37,9 +41,13 @@ export interface DeployedOptions extends ClusterOptions {
   readonly failureTimeoutMs?: number
 }
 
+/** The simulated network resolves it. */
+const PEERS_NAME = 'members.test'
+
 const CLUSTER_OPTIONS = [
   'logs',
   'sealed',
+  'peers',
   'votersMax',
   'servers',
   'confirm',
@@ -60,8 +68,8 @@ export const majorityOf = (count: number): number => (count >> 1) + 1
  * @throws RangeError if the options make no sense together
  */
 export function checkClusterOptions(options: ClusterOptions, needs: readonly string[] = []): void {
-  const { logs, sealed, congested, votersMax, servers, confirm = 'all', release, upgrade } = options
-  for (const [name, value] of Object.entries({ logs, sealed, congested, upgrade }))
+  const { logs, sealed, peers, congested, votersMax, servers, confirm = 'all', release, upgrade } = options
+  for (const [name, value] of Object.entries({ logs, sealed, peers, congested, upgrade }))
     if (value !== undefined && typeof value !== 'boolean')
       throw new TypeError(`${name} must be true or false, not ${value}`)
   if (options.packets !== undefined) checkPeriod(options.packets)
@@ -103,7 +111,8 @@ export function sizeOf({ votersMax, servers }: ClusterOptions, random: SeededRan
 export function joinOptionsOf(cluster: DeployedOptions, own: JoinOptions, release: Release): JoinOptions {
   const { lacks } = release
   const { logs, votersMax, servers, confirm, failureTimeoutMs = own.failureTimeoutMs } = cluster
-  const options = { ...(logs && { log: { dir: 'log' } }), votersMax, servers, ...own, failureTimeoutMs }
+  const peers = cluster.peers ? [PEERS_NAME] : undefined
+  const options = { ...(logs && { log: { dir: 'log' } }), peers, votersMax, servers, ...own, failureTimeoutMs }
   if (options.log && options.servers && !lacks?.has('confirm')) Object.assign(options, { confirm })
   if (options.servers !== undefined) {
     // An older member needs the options that `servers` implies.

@@ -7,7 +7,9 @@ import { hash32 } from '../../wire/checksum.js'
 import { type Ability, lacks } from '../abilities.js'
 import { type Release, THIS_RELEASE } from '../release.js'
 import { rotating, rotatingNetwork } from '../rotation.js'
+import type { SimNetworkPort } from '../sim-network.js'
 import type { CrashOptions, Simulation } from '../simulation.js'
+import type { FoundingAuditor } from './founding-auditor.js'
 import type { LossAuditor } from './loss-auditor.js'
 import { type DeployedOptions, joinOptionsOf } from './options.js'
 
@@ -35,6 +37,7 @@ export interface ClusterSite {
   readonly group: string
   readonly sharesClock?: boolean | undefined
   readonly losses: LossAuditor
+  readonly foundings: FoundingAuditor
   /** For the processes that start from now on. */
   options: DeployedOptions
 }
@@ -123,16 +126,20 @@ export class HostProcess {
   }
 
   async #join(own: JoinOptions, opener: typeof openGroup): Promise<Group> {
-    const { sim, group: name, options: cluster, losses } = this.#site
+    const { sim, group: name, options: cluster, losses, foundings } = this.#site
     const { logger = SILENT, ...stated } = joinOptionsOf(cluster, own, this.release)
     const options = { name: this.host, ...stated, logger: losses.listen(this.id, logger) }
     this.options = options
     this.#hasLife = true
+    // `peers` lists the hosts of the servers.
+    if (cluster.peers && options.voter !== false) sim.dns.list(this.host)
+    else sim.dns.unlist(this.host)
     // Without logs, only the clocks keep tokens rising when all members restart.
     if (options.log !== undefined && !this.#site.sharesClock) this.#skewClock()
-    const group = await sim.launch(this.host, name, options, (...args) => {
+    const group = await sim.launch(this.host, name, options, (group, given, ports) => {
       this.isLaunched = true
-      return opener(...args)
+      foundings.watch(this, ports.network as SimNetworkPort)
+      return opener(group, given, ports)
     })
     this.group = group
     if (!this.isOld) losses.attach(this.id, group)

@@ -1,5 +1,6 @@
 import { checkers } from '../checkers/index.js'
 import type { Verdict, Workload } from '../workload.js'
+import { FOUNDING_CHECKERS } from './founding-auditor.js'
 import { LOCK_CHECKERS } from './lock-auditor.js'
 import { LOSS_CHECKERS } from './loss-auditor.js'
 import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from './options.js'
@@ -30,7 +31,7 @@ export function clusterWorkload<Options extends ClusterOptions>(
   return {
     guarantees: [
       ...guarantees,
-      ...Object.keys({ ...LOSS_CHECKERS, ...(hasDrills && ofDrills) }),
+      ...Object.keys({ ...LOSS_CHECKERS, ...FOUNDING_CHECKERS, ...(hasDrills && ofDrills) }),
       ...checkers.map(each => each.name),
     ],
     run: seed => new Run(seed, options).play(),

@@ -1,4 +1,5 @@
 import { checkers } from '../../checkers/index.js'
+import { FOUNDING_CHECKERS } from '../../cluster/founding-auditor.js'
 import { runWorkload, type Verdict, type Workload } from '../../workload.js'
 import { FIGURES, type Figures } from './figures.js'
 import { playSchedule, type Run } from './run.js'
@@ -36,7 +37,7 @@ export async function runCampaign(
 export function messageWorkload(options: ScheduleOptions = {}): Workload<Run & Verdict> {
   checkScheduleOptions(options)
   return {
-    guarantees: checkers.map(checker => checker.name),
+    guarantees: [...Object.keys(FOUNDING_CHECKERS), ...checkers.map(checker => checker.name)],
     run: async seed => playSchedule(scheduleOf(seed, options)),
   }
 }
@@ -60,6 +61,7 @@ export function replayOf(seed: number, options: ScheduleOptions = {}): string {
     `tutti sim --seed ${seed}`,
     ...given.map(([name, value]) => `--${name} ${value}`),
     ...(options.sealed ? ['--sealed'] : []),
+    ...(options.peers ? ['--peers'] : []),
     ...Object.entries({ logs, congested }).flatMap(([name, is]) =>
       is === undefined ? [] : `--${is ? '' : 'no-'}${name}`,
     ),

@@ -132,6 +132,7 @@ export function scheduleOf(seed: number, options: ScheduleOptions = {}): Schedul
     payloadChecksum: random.chance(0.1) || faults.some(fault => fault.kind === 'corrupt'),
     logs,
     sealed,
+    peers: options.peers,
     votersMax,
     servers,
     confirm: options.confirm,

@@ -47,7 +47,7 @@ export function planOf(seed: number, options: SteadyOptions, random: SeededRando
   const delayMs = kind === 'distant' ? random.pick([2, 10]) : 0
   const site = {
     members,
-    hasPeers: random.chance(0.5),
+    hasPeers: random.chance(0.5) || options.peers === true,
     hasFollowers: options.votersMax !== undefined,
     disks: (options.logs ?? random.chance(0.3)) ? (options.servers ?? options.votersMax ?? members) : 0,
     roundTripMs: 2 * (LATENCY_MS[1] + delayMs) + (isShared ? SHARED_QUEUE_BYTES / bytesPerMs : 0),

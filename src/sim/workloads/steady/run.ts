@@ -56,12 +56,12 @@ class SteadyRun {
     this.#troubled = [link.host]
     this.#cluster = new SimCluster(
       seed,
-      { ...options, logs: site.disks > 0 },
+      { ...options, logs: site.disks > 0, peers: site.hasPeers },
       {
         group: 'steady',
         errorsBreak: 'steady-progress',
         hosts,
-        network: { latencyMs: LATENCY_MS, multicast: !site.hasPeers, receiveBufferBytes },
+        network: { latencyMs: LATENCY_MS, receiveBufferBytes },
         run: process => new SteadyApplication(process, this.#cluster.timeline, this.#optionsOf(process.host)),
       },
     )
@@ -77,13 +77,9 @@ class SteadyRun {
   }
 
   #optionsOf(host: string): JoinOptions {
-    const { hosts, site } = this.#plan
+    const { hosts } = this.#plan
     const { servers = hosts.length } = this.#cluster.options
-    return {
-      // The simulated network finds the members itself, so any address will do.
-      ...(site.hasPeers && { peers: ['10.0.0.1'] }),
-      ...(hosts.indexOf(host) >= servers && { voter: false, servers: undefined, log: undefined }),
-    }
+    return hosts.indexOf(host) < servers ? {} : { voter: false, servers: undefined, log: undefined }
   }
 
   async #schedule(): Promise<void> {
