@@ -32,6 +32,11 @@ const GIVEN_UP_MS = 10_000
 const NEWCOMER_MS = SEARCH_MS / 4
 /** How long a joiner that has accepted an invitation refuses those of other lineages. */
 const INVITATION_MS = 1_000
+/**
+ * How long a joiner holds back its answer to a provisional lineage. The members of an established one get the same
+ * request, and answer within this time. It delays no join, because a coordinator waits as long for other joiners.
+ */
+const HEAD_START_MS = 20
 
 /**
  * How long a member hears of later views before it considers itself excluded. If anybody still knew the decision on its
@@ -128,6 +133,7 @@ export const FOUNDING = [
 interface Invited {
   /** The lineage that invites it. */
   readonly into: string
+  readonly isProvisional: boolean
   readonly hasDiskFailed: boolean
   /** If it was excluded while it received no multicast: until when it waits to receive some. Otherwise 0. */
   readonly deafUntilMs: number
@@ -159,6 +165,11 @@ export const JOINING = [
   ['wait', 'heir', (s, seen) => mayLoseState(s, seen) && invitedFromMs(seen) + PRESENT_MS],
   // The beacon has shown a group that will give way once this member or a better heir has founded its own.
   ['wait', 'yielding group', (s, seen) => mayLoseState(s, seen) && seen.untilMs('yielding group')],
+  // A joiner must not complete a provisional lineage beside the real group. Otherwise:
+  // 1. x starts behind a firewall, and waits for a second server. 2. y reaches both x and the group. 3. x invites first.
+  // 4. They confirm writes, which the merge with the group discards.
+  ['wait', 'established group', (s, seen) => s.isProvisional && seen.untilMs('established group')],
+  ['wait', 'head start', (s, seen) => s.isProvisional && invitedFromMs(seen) + HEAD_START_MS],
   ['join', 'no other invitation', (s, seen) => (seen.last('accepted invitation')?.lineage ?? s.into) === s.into],
   // Two groups that do not reach each other may both invite it. One would then wait for a member that never comes.
   ['wait', 'invited elsewhere', (_, seen) => (seen.last('accepted invitation')?.sinceMs ?? 0) + INVITATION_MS],

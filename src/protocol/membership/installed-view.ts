@@ -234,11 +234,11 @@ export class InstalledView {
     return (self.state === 'held' && this.streams.hasMessages) || hasChanges()
   }
 
-  /** The members to which this one has a broken link while its other links work. Empty without LINK_CHECKS. */
+  /** The members to which this one has a broken link while others work, the oldest first. Needs LINK_CHECKS. */
   unreached(nowMs: number): Peer[] {
     const { members } = this.view
     const ranks = hasFeature(this.view, LINK_CHECKS) ? this.#suspicions.brokenLinks(nowMs) : []
-    return ranks.length < members.length - 1 ? ranks.map(rank => members[rank]) : []
+    return ranks.length < members.length - 1 ? members.filter((_, rank) => ranks.includes(rank)) : []
   }
 
   /** Whether a quorum has been heard from since the last pause of this process. */
@@ -420,8 +420,8 @@ export class InstalledView {
   }
 
   /** A joiner may enter the next view. */
-  onJoinerReady(nowMs: number): void {
-    this.#changes.onJoinerReady(nowMs)
+  onJoinerReady(invitedAtMs: number, nowMs: number): void {
+    this.#changes.onJoinerReady(invitedAtMs, nowMs)
     this.#scheduleBallot(nowMs)
   }
 

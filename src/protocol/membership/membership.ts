@@ -369,6 +369,7 @@ export class Membership {
     else if (body.willing) {
       if (this.installed !== null) this.#admission.onWilling(body.willing, this.installed, nowMs)
     } else if (body.hail) this.#onBeacon(body.hail, from, nowMs)
+    else if (body.refer?.established) this.#discovery?.onEstablishedGroup(nowMs)
     else if (isStatus(body)) (this.#discovery ?? this.#beacons).onStatus(from, nowMs)
     else if (body.decide) return this.#onOtherDecision(body.decide, viewTag, rank, nowMs)
     // A proposer must learn an existing decision from every member that knows it (C4 in docs/internals/schedules.md). A
@@ -567,7 +568,9 @@ export class Membership {
     if (claimed) this.#discovery?.onJoin(claimed.incarnation, join, nowMs)
     if (claimed) this.installed?.quorumLoss.onJoin(claimed, join, from, nowMs)
     if (this.installed !== null) this.#admission.onJoin(join, from, this.installed, nowMs)
-    if (this.installed?.isCoordinator(nowMs) === false) this.#beacons.onJoin(from, nowMs)
+    if (this.installed?.isCoordinator(nowMs) !== false) return
+    this.#beacons.onJoin(from, nowMs)
+    if (claimed) this.#beacons.showView(join, from, this.installed, nowMs)
   }
 
   #onInvite(invite: tutti.Invite.$Properties, from: Endpoint, nowMs: number): void {

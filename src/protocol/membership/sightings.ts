@@ -11,6 +11,7 @@ const VALID_MS = {
   // Without a view
   group: 2_000, // a frame of a group that this member could join
   quorum: SEATS_DEFER_MS, // that group can decide
+  'established group': PRESENT_MS, // it can decide, and is not provisional
   'own quorum': OWN_LINEAGE_MS, // so can the lineage in which this member was last
   'working group': OWN_LINEAGE_MS, // a group can decide, and does not need this member's vote
   'group without logs': FOREVER, // it is provisional, so from then on only beacons count as signs of a group

@@ -93,10 +93,10 @@ export class RequestedChanges {
     return this.#view.confirm === undefined || lacksVoters(this.#view) ? Number.NEGATIVE_INFINITY : this.#latestMs
   }
 
-  /** A joiner may enter the next view. */
-  onJoinerReady(nowMs: number): void {
+  /** A joiner may enter the next view. The wait for others overlaps with the time that it has taken to answer. */
+  onJoinerReady(invitedAtMs: number, nowMs: number): void {
     if (this.#collectUntilMs < nowMs) this.#collectUntilMs = nowMs + COLLECT_MS_MAX
-    this.#request(nowMs + COLLECT_MS)
+    this.#request(Math.max(nowMs, invitedAtMs + COLLECT_MS))
   }
 
   /** @param patienceMs  how long the leaver can wait for the ballot to begin */

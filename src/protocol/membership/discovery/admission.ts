@@ -40,6 +40,8 @@ const INVITED_LINEAGES_MAX = 64
 
 /** Longest invitation without its padding: header, field tags and lengths, nonce and lineage. */
 const INVITE_BYTES = HEADER_BYTES + 22
+/** What its field `provisional` adds. */
+const PROVISIONAL_BYTES = 2
 
 /**
  * An invitation is at most this many times as long as the request that it answers. The source address of a request may
@@ -209,8 +211,9 @@ export class Admission {
       nowMs,
     )
     // A path may lose full-size packets and pass smaller ones.
-    const padding = new Uint8Array(packetBytes - INVITE_BYTES)
-    this.#send(from, 0, 0, { invite: { nonce, lineage: fromHex(view.lineage), padding } })
+    const provisional = isProvisional(installed) || undefined
+    const padding = new Uint8Array(packetBytes - INVITE_BYTES - (provisional ? PROVISIONAL_BYTES : 0))
+    this.#send(from, 0, 0, { invite: { nonce, lineage: fromHex(view.lineage), padding, provisional } })
     const awaited = installed.waiting(nowMs)
     this.#sendWait(incarnation, from, awaited.length > 0 ? 'view-change' : INVITED, awaited)
   }
@@ -228,7 +231,8 @@ export class Admission {
   /** A joiner answered an invitation. */
   onWilling({ nonce, ...endpoint }: tutti.Willing.$Properties, installed: InstalledView, nowMs: number): void {
     const invitedFrom = this.#options.hasPeers ? endpointIn(endpoint) : undefined
-    if (this.invitations.accept(nonce ?? 0, installed.view.members, nowMs, invitedFrom)) installed.onJoinerReady(nowMs)
+    const invitedAtMs = this.invitations.accept(nonce ?? 0, installed.view.members, nowMs, invitedFrom)
+    if (invitedAtMs !== undefined) installed.onJoinerReady(invitedAtMs, nowMs)
   }
 
   /** A process answered a probe of a member's endpoint. */

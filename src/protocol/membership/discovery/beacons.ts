@@ -24,6 +24,8 @@ const CONFLICT_MS = 10_000
 const IGNORED_MAX = 5
 /** A beacon with the marks of this many members fits into the smallest packet. */
 const MARKED_MEMBERS_MAX = 48
+/** With multicast, every member gets each request to join. So only this many of the most senior ones answer. */
+const ANSWERING_MEMBERS = 3
 
 /**
  * Beacons let lineages of one group find each other. The coordinator of each lineage multicasts them; the receiver
@@ -100,6 +102,20 @@ export class Beacons {
     if (!this.#options.hasPeers) return
     this.#addUnknownPeer(from)
     this.sendSoon(nowMs)
+  }
+
+  /**
+   * Shows a joiner at once that this group runs, in case the coordinator is silent. The joiner could otherwise found a
+   * second group, or complete a provisional one. A Wait would displace the coordinator's, which says why it must wait.
+   */
+  showView({ lineage }: tutti.Join.$Properties, to: Endpoint, installed: InstalledView, nowMs: number): void {
+    // A former member may be waiting for a multicast, and would take this frame for one.
+    const isAnswering = this.#options.hasPeers || (installed.rank < ANSWERING_MEMBERS && lineage?.length !== 8)
+    const coordinator = installed.coordinator(nowMs)
+    if (!isAnswering || !installed.hasQuorum || coordinator === undefined) return
+    const { address, port } = installed.streams.contacts.endpoints[coordinator]
+    const established = !isProvisional(installed) || undefined
+    this.#send(to, installed.view.tag, installed.rank, { refer: { address, port, established } })
   }
 
   /** Another member refers an outsider to this one. Returns false if the frame is malformed. */

@@ -32,15 +32,15 @@ export class Invitations {
   }
 
   /**
-   * A joiner returned `nonce`. Returns whether this is the number of a fresh invitation. One that was sent while the
+   * A joiner returned `nonce`. Returns when that invitation was sent, or undefined if it is not fresh. One that was sent while the
    * group agreed on admitting the joiner is void once the joiner is among the `members`.
    */
-  accept(nonce: number, members: readonly Peer[], nowMs: number, invitedFrom?: Endpoint): boolean {
+  accept(nonce: number, members: readonly Peer[], nowMs: number, invitedFrom?: Endpoint): number | undefined {
     const invited = this.#open.get(nonce)
-    if (invited === undefined || nowMs - invited.sinceMs > FRESH_MS) return false
-    if (members.some(({ incarnation }) => incarnation === invited.peer.incarnation)) return false
+    if (invited === undefined || nowMs - invited.sinceMs > FRESH_MS) return undefined
+    if (members.some(({ incarnation }) => incarnation === invited.peer.incarnation)) return undefined
     this.#accepted.set(invited.peer.incarnation, { ...invited, invitedFrom })
-    return true
+    return invited.sinceMs
   }
 
   /** A joiner that was invited just before has not answered yet. */
