@@ -1,4 +1,4 @@
-import type { NetworkHandler, NetworkPort } from './ports.js'
+import type { NetworkHandler, NetworkPort, PeerContact } from './ports.js'
 import type { Endpoint, ReadPath } from './types.js'
 
 /** A network port that wraps another one, and passes on whatever its subclass does not override. */
@@ -38,6 +38,10 @@ export abstract class NetworkDecorator<Inner extends NetworkPort = NetworkPort> 
 
   get linkProblem(): string | undefined {
     return this.inner.linkProblem
+  }
+
+  get peerContacts(): readonly PeerContact[] | undefined {
+    return this.inner.peerContacts
   }
 
   multicast(bytes: Uint8Array, offset: number, length: number, packetBytes?: number, isData?: boolean): void {

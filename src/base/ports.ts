@@ -95,6 +95,12 @@ export interface NetworkHandler {
   overflowed(datagrams: number): void
 }
 
+/** A host in `peers`, and whether a member of the group has lately been heard there. */
+export interface PeerContact {
+  readonly endpoint: Endpoint
+  readonly hasAnswered: boolean
+}
+
 export interface NetworkPort {
   /** The address and port at which other members reach this one by unicast. */
   readonly endpoint: Endpoint
@@ -110,6 +116,8 @@ export interface NetworkPort {
   readonly hasBacklog?: boolean | undefined
   /** While the link of this host is down, and a moment longer: a sentence that says so, with the remedy. */
   readonly linkProblem?: string | undefined
+  /** @internal With `peers`: the listed endpoints, except for this member's own. */
+  readonly peerContacts?: readonly PeerContact[] | undefined
   /** Starts receiving. Called once. */
   start(handler: NetworkHandler): void
   /**

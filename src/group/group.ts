@@ -56,6 +56,7 @@ import type { GroupEvents } from './listeners.js'
 import { MergeLosses } from './merge-losses.js'
 import { type Messaging, Messenger } from './messenger.js'
 import { type Mode, type ModeServices, requireCrashTolerant } from './mode.js'
+import { IsolationWatch } from './network-advice.js'
 import { blamingDamage, blamingLink, blamingSecrets, expectedBy, pendingCall } from './pending-call.js'
 import { watchStrangers } from './strangers.js'
 import { WindDown } from './wind-down.js'
@@ -104,6 +105,7 @@ export class Group extends Messenger<GroupEvents> {
   readonly #mergeLosses: MergeLosses
   /** Only a member without a log has one. */
   readonly #clientHistory: ClientHistory | undefined
+  readonly #isolation: IsolationWatch
   readonly #windDown: WindDown
   /** By tag: the open channels, and the event queues of these channels and of the group (tag 0). */
   readonly #channels = new Map<number, Channel>()
@@ -182,6 +184,7 @@ export class Group extends Messenger<GroupEvents> {
     const registry = new ServiceRegistry(context, sends, readAhead)
     this.#context = context
     this.#lifecycle = context.lifecycle
+    this.#isolation = new IsolationWatch(context)
     this.#windDown = new WindDown(context)
     this.#windDown.readers.add(() => [...this.#queues.values()].flatMap(({ loop }) => loop ?? []))
     this.#sends = sends
@@ -557,6 +560,7 @@ export class Group extends Messenger<GroupEvents> {
       crashTolerant.sizeWarnings.onView(agreed)
       crashTolerant.leases.poll()
     }
+    this.#isolation.onView(agreed)
     this.#sends.onView()
   }
 

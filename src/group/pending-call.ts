@@ -11,9 +11,11 @@ import { mayConfirm } from '../wire/minority.js'
 import { holdsSeat } from '../wire/seats.js'
 import { awaitsSeat } from '../wire/topology.js'
 import { type AgreedView, headcount, lacksVoters } from '../wire/view-codec.js'
+import { networkAdvice, portsFrom } from './network-advice.js'
 
-/** A firewall can keep even the members of one host apart, and each then believes that it is the first. */
-const IF_RUNNING = 'If the other members are already running, check the network and the firewall with `tutti probe`'
+/** Members that the network keeps apart each believe that they are the first. */
+const ifRunning = (context: MemberContext): string =>
+  `If the other members are already running, ${networkAdvice(context)}`
 
 /** Returns the application's call that is waiting now, or null. An excluded member counts as waiting in `join`. */
 export function pendingCall(
@@ -78,34 +80,32 @@ export const blamingDamage = (pending: Pending | null): Pending | null =>
   pending?.call === 'join' ? { ...pending, reason: 'log', remedy: DAMAGED } : pending
 
 /** Writes, locks and leaders wait while the view is smaller than `quorumMin`, or provisional. So may safe sends. */
-function tooFewVoters(call: Waiting['call'], { options, engine }: MemberContext): Pending | null {
+function tooFewVoters(call: Waiting['call'], context: MemberContext): Pending | null {
+  const { options, engine } = context
   if (call !== 'send' || engine.view === null) return null
   if (!mayConfirm(engine.view)) {
     const remedy =
       `this member's group has only ${headcount(engine.view)} of ${engine.view.servers} \`servers\`, so it has no ` +
       'leader. Safe messages, locks and writes wait until more servers are present. ' +
-      `Start or reconnect the other servers. ${IF_RUNNING}`
+      `Start or reconnect the other servers. ${ifRunning(context)}`
     return { call, reason: lacksVoters(engine.view) ? 'voters' : 'members', members: [], remedy }
   }
   if (!lacksVoters(engine.view)) {
     const remedy =
       `this member is in a new group with fewer than ${engine.view.expect} members ` +
       `(\`${sizeOption(options, engine.view.expect)}\`), so it has no leader. ` +
-      `Locks and writes wait until more members are present. Start or reconnect the other members. ${IF_RUNNING}`
+      `Locks and writes wait until more members are present. Start or reconnect the other members. ${ifRunning(context)}`
     return engine.view.expect > 0 ? { call, reason: 'members', members: [], remedy } : null
   }
   const remedy =
     `the group has fewer than ${engine.view.quorumMin} voters (\`quorumMin\`), so it has no leader. ` +
-    `Locks and writes wait until more voters are present. Start or reconnect the other voters. ${IF_RUNNING}`
+    `Locks and writes wait until more voters are present. Start or reconnect the other voters. ${ifRunning(context)}`
   return { call, reason: 'voters', members: [], remedy }
 }
 
 /** This member lacks a view or the state, or can send nothing. */
-function blocked(
-  call: Waiting['call'],
-  { driver, engine, journal, lifecycle, options }: MemberContext,
-  transfer: Transfer,
-): Pending | null {
+function blocked(call: Waiting['call'], context: MemberContext, transfer: Transfer): Pending | null {
+  const { driver, engine, journal, lifecycle, options } = context
   const { phase } = lifecycle
   const expect = engine.view ? expectedBy(options, engine.view) : options.expect
   const engineBlocker = driver.blocker
@@ -116,7 +116,7 @@ function blocked(
     const remedy = `${provider.name} is sending the group's state, ${Math.round(receivedBytes / 1e6)} MB so far`
     return { call: 'join', reason: 'state', members: [provider.name], remedy }
   }
-  const seatless = engineBlocker === null && phase === 'joining' ? withoutSeat(engine) : null
+  const seatless = engineBlocker === null && phase === 'joining' ? withoutSeat(context) : null
   if (seatless !== null) return seatless
   const blocker = engineBlocker ?? (lacksMembers ? { reason: 'members' as const, members: [] } : null)
   if (blocker?.reason === 'window' && blocker.members.every(name => isReceiving(name, engine))) {
@@ -133,7 +133,7 @@ function blocked(
     const advice = mayServe
       ? `a new group needs all ${options.servers} servers. Start the other servers, each with its own name`
       : `${who} does not create a group. Start a member that can create it`
-    return { call, ...blocker, remedy: `no group has answered, and ${advice}. ${IF_RUNNING}` }
+    return { call, ...blocker, remedy: `no group has answered, and ${advice}. ${ifRunning(context)}` }
   }
   if (blocker.reason === 'no-quorum' && phase === 'joining' && options.log !== undefined) {
     // This member does not wait for its own earlier incarnation, because it has that one's log.
@@ -149,10 +149,10 @@ function blocked(
       call,
       reason: 'no-quorum',
       members,
-      remedy: `${remedyFor('no-quorum', members, options, expect)}. ${last}`,
+      remedy: `${remedyFor('no-quorum', members, context, expect)}. ${last}`,
     }
   }
-  const remedy = remedyFor(blocker.reason, blocker.members, options, expect)
+  const remedy = remedyFor(blocker.reason, blocker.members, context, expect)
   const mayBeDisk = (blocker.reason === 'window' || blocker.reason === 'view-change') && engine.isLogged
   return {
     call,
@@ -162,7 +162,8 @@ function blocked(
 }
 
 /** This member has the log, but its join waits for the seats. */
-function withoutSeat({ view, self }: MemberEngine): Pending | null {
+function withoutSeat(context: MemberContext): Pending | null {
+  const { view, self } = context.engine
   if (view === null) return null
   const rank = view.members.findIndex(({ incarnation }) => incarnation === self.incarnation)
   if (!awaitsSeat(view, rank)) return null
@@ -174,7 +175,7 @@ function withoutSeat({ view, self }: MemberEngine): Pending | null {
       call: 'join',
       reason: 'members',
       members: [],
-      remedy: `${problem}. Start the other servers, or lower \`servers\`. ${IF_RUNNING}`,
+      remedy: `${problem}. Start the other servers, or lower \`servers\`. ${ifRunning(context)}`,
     }
   }
   const advice = 'That is normal while servers are starting. If it lasts, check'
@@ -204,7 +205,7 @@ function heldTell(context: MemberContext, sends: SendManager): Pending | null {
       reason === 'window'
         ? `${name} has not read the messages that were sent to it alone. ` +
           "Add a listener for 'told' there, or read faster"
-        : remedyFor(reason, members, options, options.expect)
+        : remedyFor(reason, members, context, options.expect)
     // Successive waits for a slow reader count as one long wait.
     return { call: 'send', reason, members, remedy, ...(isSlow() ? { lasts: isSlow } : { subject }) }
   }
@@ -212,11 +213,12 @@ function heldTell(context: MemberContext, sends: SendManager): Pending | null {
 }
 
 /** The call only needs answers of other members. */
-function unanswered(call: Waiting['call'], { driver, options }: MemberContext, sends: SendManager): Pending | null {
+function unanswered(call: Waiting['call'], context: MemberContext, sends: SendManager): Pending | null {
+  const { driver, options } = context
   const subject = call === 'send' ? sends.firstUnconfirmed : undefined
   if (call === 'send' && subject === undefined) return null
   if (call === 'leave' && driver.stats().limitedBy === 'cap') {
-    return { call, reason: 'cap', members: [], remedy: remedyFor('cap', [], options, options.expect) }
+    return { call, reason: 'cap', members: [], remedy: remedyFor('cap', [], context, options.expect) }
   }
   const members = driver.unanswered
   const remedy =
@@ -229,21 +231,17 @@ function unanswered(call: Waiting['call'], { driver, options }: MemberContext, s
 const isReceiving = (name: string, { view }: MemberEngine): boolean =>
   view?.members.some(member => member.name === name && member.state === 'awaited') ?? false
 
-/** The number of ports from which the members of one host take theirs; see src/node/network/udp-network.ts. */
-const PORTS = 16
-
 /**
  * Returns the remedy for a reason.
- * @param port  the group's port
  * @param expect  the number of members for which `join` waits
  */
 function remedyFor(
   reason: Blocker['reason'],
   members: readonly string[],
-  options: CheckedOptions,
+  context: MemberContext,
   expect: number,
 ): string {
-  const { port } = options
+  const { options } = context
   const names = listed(members) || 'the missing members'
   switch (reason) {
     case 'no-quorum':
@@ -289,9 +287,11 @@ function remedyFor(
     case 'answers':
       return (
         'the group is there, but its answers do not arrive. Its members may be overloaded, or a firewall may drop ' +
-        `the answers. If this lasts, check that the UDP ports ${port} to ${port + PORTS - 1} of this host are open`
+        `the answers. If this lasts, check that ${portsFrom(options.port)} of this host are open`
       )
     case 'multicast':
+      if (options.peers !== undefined)
+        return `only some packets of the group arrive. If this lasts, ${networkAdvice(context)}`
       return (
         'multicast packets of the group do not arrive. A firewall or a switch may drop them. ' +
         'Check the network with `tutti probe`, or use `peers` instead of multicast'
@@ -309,10 +309,10 @@ function remedyFor(
     case 'members':
       return (
         `the group has fewer than ${expect} members. ` +
-        `Start the other members, or lower \`${sizeOption(options, expect)}\`. ${IF_RUNNING}`
+        `Start the other members, or lower \`${sizeOption(options, expect)}\`. ${ifRunning(context)}`
       )
     case 'search':
-      return 'no member that can admit this one has answered yet. If this lasts, check the network with `tutti probe`'
+      return `no member that can admit this one has answered yet. If this lasts, ${networkAdvice(context)}`
   }
 }
 

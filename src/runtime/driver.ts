@@ -2,7 +2,7 @@ import { AsyncScope } from '../base/async-scope.js'
 import type { DeliveredEvent, Delivery, StateEvent } from '../base/delivery.js'
 import { isView } from '../base/delivery.js'
 import { optionError, TuttiError } from '../base/errors.js'
-import type { DamagedLogOutcome, Ports } from '../base/ports.js'
+import type { DamagedLogOutcome, PeerContact, Ports } from '../base/ports.js'
 import type { Slab } from '../base/slab.js'
 import type { Endpoint, MemberReport, Stats } from '../base/types.js'
 import type { PersistentState } from '../log/persistent-state.js'
@@ -129,6 +129,10 @@ export class Driver {
     return this.#journal !== undefined && isBlocking(this.#sink.disk?.fault)
       ? { reason: 'log', members: [self.name] }
       : blocker
+  }
+
+  get peerContacts(): readonly PeerContact[] | undefined {
+    return this.#ports.network.peerContacts
   }
 
   /** Names of the members whose answers to this member's packets, or to a ballot, are outstanding. */

@@ -40,3 +40,6 @@ export const CONTROL_FRAGMENTS_MAX = 1_280
 
 /** The highest value of the option `servers`. A view lists one seat for each server. */
 export const SERVERS_MAX = 64
+
+/** The members on one host take their ports from a range of this size. */
+export const PORTS_PER_HOST = 16

@@ -88,7 +88,7 @@ async function joinAsSender(
     voter: false,
     receive: false,
     signal,
-    waiting: waiting => progress.notice(`waiting: ${remedyOf(waiting, name)}`),
+    waiting: waiting => progress.notice(`waiting: ${remedyOf(waiting, name, flags)}`),
   })
   return group.on('view', () => {}).on('error', ({ message }) => progress.notice(message))
 }
@@ -112,11 +112,12 @@ function awaitReceivers(group: Group, wanted: number, progress: TransferProgress
 }
 
 /** Replaces those of the group's remedies that are meant for programmers. */
-function remedyOf({ reason, members, remedy }: Waiting, group: string): string {
+function remedyOf({ reason, members, remedy }: Waiting, group: string, { peers }: SendFlags): string {
   const names = members.join(', ')
   if (reason === 'no-quorum' || reason === 'unanswered')
     return `no answer from ${names}: check the process and the network there`
   if (reason === 'window') return `${names} cannot store the file at the moment: check the process and the disk there`
-  if (reason !== 'search') return remedy
+  // With `peers`, it lists the hosts that were tried.
+  if (reason !== 'search' || peers !== undefined) return remedy
   return `no receiver has answered: run \`tutti receive ${group} DIR\`, or check the network with \`tutti probe\``
 }

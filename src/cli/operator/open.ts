@@ -25,11 +25,11 @@ export const visit = (group: string, flags: NetworkFlags, signal: AbortSignal): 
     voter: false,
     receive: false,
     signal,
-    waiting: waiting => process.stderr.write(`tutti: waiting: ${printable(remedyOf(waiting, group))}\n`),
+    waiting: waiting => process.stderr.write(`tutti: waiting: ${printable(remedyOf(waiting, group, flags))}\n`),
   })
 
-/** The group's own remedy for a search is meant for programmers. */
-const remedyOf = ({ reason, remedy }: Waiting, group: string): string =>
-  reason === 'search'
+/** The group's own remedy for a search is meant for programmers. With `peers`, it lists the hosts that were tried. */
+const remedyOf = ({ reason, remedy }: Waiting, group: string, { peers }: NetworkFlags): string =>
+  reason === 'search' && peers === undefined
     ? `no group has answered. Start a member of ${group}, or check the network with \`tutti probe\``
     : remedy

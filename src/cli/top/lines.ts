@@ -56,7 +56,8 @@ export function linesOf(
 ): string[] {
   if (views.length + outside.length === 0) {
     if (alerts.length > 0) return [`${printable(group)}: no answer`, ...alerts.flatMap(alertOf)]
-    const remedy = 'Pass --peers and --secret-file if the group uses them. `tutti probe` tests the network.'
+    const remedy =
+      'Pass --peers and --secret-file if the group uses them. If it uses multicast, `tutti probe` tests that.'
     return wrapped(`No member of ${printable(group)} answers. ${remedy}`)
   }
   const sizes = views.map(({ id, members }) => `${members.length} member${members.length > 1 ? 's' : ''} in view ${id}`)

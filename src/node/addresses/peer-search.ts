@@ -1,4 +1,4 @@
-import type { NetworkHandler } from '../../base/ports.js'
+import type { NetworkHandler, PeerContact } from '../../base/ports.js'
 import type { Endpoint } from '../../base/types.js'
 import { isSame } from '../../wire/endpoints.js'
 import { groupTagOf, HEADER_BYTES, readU16, writeU16 } from '../../wire/header.js'
@@ -75,6 +75,17 @@ export class PeerSearch {
         return candidate
       }),
     )
+  }
+
+  /** The peers other than this member. One has answered if any port of its range has. */
+  contacts(nowMs: number): PeerContact[] {
+    const hasAnswered = (each: Candidate): boolean => this.#isMember(each) || nowMs - each.heardAtMs < HEARD_MS
+    const others = this.#ranges.filter(range => !range.some(each => isSame(each, this.#own)))
+    const unique = new Map(others.map(range => [keyOf(range[0]), range]))
+    return [...unique.values()].map(range => ({
+      endpoint: { address: range[0].address, port: range[0].port },
+      hasAnswered: range.some(hasAnswered),
+    }))
   }
 
   /** Sends the further copies of a multicast packet, if it needs any. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { invariant, TuttiError } from '../../base/errors.js'
-import type { NetworkHandler, NetworkPort } from '../../base/ports.js'
+import type { NetworkHandler, NetworkPort, PeerContact } from '../../base/ports.js'
 import type { Slab } from '../../base/slab.js'
 import type { Endpoint, ReadPath } from '../../base/types.js'
 import { TRAIN_BYTES_MAX, TRAIN_PACKETS_MAX } from '../../wire/limits.js'
@@ -232,6 +232,10 @@ export class UdpNetwork implements NetworkPort {
 
   get hasBacklog(): boolean {
     return this.#isReadByDgram && this.#dgramReceivers.some(each => each.hasBacklog)
+  }
+
+  get peerContacts(): readonly PeerContact[] | undefined {
+    return this.#search?.contacts(now())
   }
 
   start(handler: NetworkHandler): void {

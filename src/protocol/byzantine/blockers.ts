@@ -43,6 +43,6 @@ export function blockerOf({ roster, reachable, self, expect, primary }: BlockerS
   }
   const remedy =
     `this member is catching up, or the primary ${names[primary]} is being replaced. ` +
-    'If this lasts, check the network with `tutti probe`'
+    'If this lasts, check the network between the members'
   return { reason: 'view-change', members: [names[primary]], remedy }
 }

@@ -2,13 +2,18 @@ import type { ClockPort } from '../../base/ports.js'
 import type { Endpoint } from '../../base/types.js'
 import { textOf } from '../../wire/endpoints.js'
 
+/** Another environment can have a group of the same name, and a cloud gives it the addresses of deleted hosts. */
+const ifRelated = (remedy: string): string =>
+  `If it belongs to this deployment, ${remedy}. If it belongs to another one, keep the secrets as they are: ` +
+  'the two share a network, or `peers` lists an address that has been reused'
+
 const SECRET = {
-  missing: 'uses a secret, and this process has none. Pass the option `secret`, or for a command --secret-file',
-  different: 'uses a different secret, so it is ignored. Give all members the same secret',
-  plain: 'sends without a secret. Give that process the secret, or pass `plaintext` here until all members have it',
+  missing: `uses a secret, and this process has none. ${ifRelated('pass the option `secret`, or for a command --secret-file')}`,
+  different: `uses a different secret, so it is ignored. ${ifRelated('give all members the same secret')}`,
+  plain: `sends without a secret. ${ifRelated('give it the secret, or pass `plaintext` here until all members have it')}`,
   refused:
     "refuses this process's packets. It has a different secret, or no longer accepts plaintext. " +
-    'Give all members the same secret',
+    ifRelated('give all members the same secret'),
 }
 const BYZANTINE = {
   byzantine:
