@@ -22,6 +22,7 @@ jobs:
           - state
           - recovery
           - outages
+          - pods
           - calls
           - streams
           - topics

@@ -15,6 +15,11 @@ const FLAGS = {
   'majority-congested': ['--servers', '3', '--logs', '--confirm', 'majority', '--congested'],
   'majority-followers': ['--servers', '3', '--logs', '--confirm', 'majority', '--voters-max', '3'],
   everything: ['--servers', '3', '--logs', '--voters-max', '3', '--sealed', '--congested'],
+  peers: ['--peers'],
+  'peers-servers': ['--peers', '--servers', '3', '--no-logs'],
+  'peers-majority': ['--peers', '--servers', '3', '--logs', '--confirm', 'majority'],
+  'peers-everything': ['--peers', '--servers', '3', '--logs', '--voters-max', '3', '--sealed', '--congested'],
+  'mixed-peers': ['--peers', '--release', 'newest'],
   mixed: ['--release', 'newest'],
   'mixed-seats': ['--servers', '3', '--logs', '--release', 'newest'],
   'mixed-majority': ['--servers', '3', '--logs', '--confirm', 'majority', '--release', 'newest'],
@@ -24,11 +29,12 @@ const FLAGS = {
 
 export const VARIANTS = Object.keys(FLAGS)
 
-/** Byzantine groups have neither followers nor `servers`, and the members of `recovery` always keep logs. */
+/** By workload: the flags that it cannot take. */
+const IMPOSSIBLE = { byzantine: ['--voters-max', '--servers'], recovery: ['--no-logs'], pods: ['0.2'] }
+
+/** The members of `recovery` always keep logs, so its variant `logs` would be the plain one. */
 export const isPossible = (workload, variant) =>
-  workload === 'byzantine'
-    ? !FLAGS[variant].some(flag => flag === '--voters-max' || flag === '--servers')
-    : workload !== 'recovery' || (variant !== 'logs' && variant !== 'servers')
+  !FLAGS[variant].some(flag => IMPOSSIBLE[workload]?.includes(flag)) && (workload !== 'recovery' || variant !== 'logs')
 
 /** Builds the release that the variant needs from the git history. */
 export async function flagsOf(variant) {

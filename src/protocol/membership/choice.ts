@@ -166,8 +166,8 @@ export const JOINING = [
   // The beacon has shown a group that will give way once this member or a better heir has founded its own.
   ['wait', 'yielding group', (s, seen) => mayLoseState(s, seen) && seen.untilMs('yielding group')],
   // A joiner must not complete a provisional lineage beside the real group. Otherwise:
-  // 1. x starts behind a firewall, and waits for a second server. 2. y reaches both x and the group. 3. x invites first.
-  // 4. They confirm writes, which the merge with the group discards.
+  // 1. x starts behind a firewall, and waits for a second server. 2. y reaches both x and the group. 3. x invites
+  // first. 4. They confirm writes, which the merge with the group discards.
   ['wait', 'established group', (s, seen) => s.isProvisional && seen.untilMs('established group')],
   ['wait', 'head start', (s, seen) => s.isProvisional && invitedFromMs(seen) + HEAD_START_MS],
   ['join', 'no other invitation', (s, seen) => (seen.last('accepted invitation')?.lineage ?? s.into) === s.into],

@@ -1,3 +1,4 @@
+import type { Ability } from '../abilities.js'
 import { lacks } from '../abilities.js'
 import { lastFaultsOf } from '../account/last-faults.js'
 import { PacketLog } from '../account/packet-log.js'
@@ -145,9 +146,9 @@ export class SimCluster<App extends Application = Application> {
     return !this.runsOlderRelease || (upgrade === false && !lacks(release, 'recovery'))
   }
 
-  /** Releases before 0.10 can overlook a running group. They are judged only alone, as a negative control. */
-  answersNewcomers(process: HostProcess): boolean {
-    return this.options.upgrade === false || !process.lacks('newcomers')
+  /** Whether checkers demand that ability of the process. A release without it is judged only as a negative control. */
+  isHeldTo(ability: Ability, process: HostProcess): boolean {
+    return this.options.upgrade === false || !process.lacks(ability)
   }
 
   get isCongested(): boolean {

@@ -1,6 +1,7 @@
 import type { Endpoint } from '../../base/types.js'
 import { isSame } from '../../wire/endpoints.js'
 import { SEARCH_MS } from '../../wire/timing.js'
+import type { Ability } from '../abilities.js'
 import type { SimNetworkPort } from '../sim-network.js'
 import type { Simulation } from '../simulation.js'
 import type { WorkloadCheckers } from './checker.js'
@@ -51,8 +52,7 @@ const PROMPT_MS_MAX = 2
 interface Audited {
   readonly sim: Simulation
   readonly processes: readonly HostProcess[]
-  /** Whether this process is held to the guarantee, and helps others to keep it. */
-  answersNewcomers(process: HostProcess): boolean
+  isHeldTo(ability: Ability, process: HostProcess): boolean
 }
 
 /** Records whom each new process could have reached while it searched for its group. */
@@ -69,7 +69,7 @@ export class FoundingAuditor {
   watch(process: HostProcess, port: SimNetworkPort): void {
     const { sim } = this.#cluster
     this.#ports.set(process, port)
-    if (process.options.byzantine !== undefined || !this.#cluster.answersNewcomers(process)) return
+    if (process.options.byzantine !== undefined || !this.#cluster.isHeldTo('newcomers', process)) return
     let fromMs: number | undefined
     let reached: ReachedMember[] = []
     /** The endpoints of the members that have been in a group without this process. */
@@ -104,7 +104,7 @@ export class FoundingAuditor {
     const { sim } = this.#cluster
     const to = this.#ports.get(member)!
     const isUp = member.isActive && !to.process.isPaused && member.group!.hasQuorum
-    if (!isUp || !this.#cluster.answersNewcomers(member) || sim.isCongested) return undefined
+    if (!isUp || !this.#cluster.isHeldTo('newcomers', member) || sim.isCongested) return undefined
     if (from.peers !== undefined && !from.peers.addresses.includes(to.endpoint.address)) return undefined
     const ways = [sim.way(from.process.name, member.host), sim.way(member.host, from.process.name)]
     if (ways.some(way => way.isMulticastCut || way.isUnicastCut || way.bytesMax < Infinity)) return undefined

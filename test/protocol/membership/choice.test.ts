@@ -95,6 +95,7 @@ enumerate('an invitation', JOINING, rules => {
     deafUntilMs: [0, 60_000],
     rejoinAtMs: [undefined, -5_000, 0],
     isHeir: BOTH,
+    isProvisional: BOTH,
     kind: kinds,
   })) {
     const joins = (nowMs: number) => choose(rules, s, sighted(s.kind, 0, 'x'), nowMs).act === 'join'
@@ -110,6 +111,13 @@ enumerate('an invitation', JOINING, rules => {
     )
     const seen = sighted('yielding group', 59_000, s.into)
     if (s.isHeir) demand(choose(rules, s, seen, 60_000).act === 'wait', 'an heir never joins known newcomers', s)
+    if (!joins(600) || s.kind !== undefined) continue
+    const invited = sighted('invitation', 1_000)
+    const actAt = (nowMs: number) => choose(rules, s, invited, nowMs).act
+    demand((actAt(1_005) === 'wait') === s.isProvisional, 'an established group has time to answer', s)
+    demand(actAt(1_020) === 'join', 'but no longer than a coordinator collects joiners', s)
+    invited.note('established group', 1_010)
+    demand((actAt(1_100) === 'wait') === s.isProvisional, 'nobody completes a provisional group beside it', s)
   }
 })
 

@@ -222,7 +222,7 @@ describe('if the dead voters may have gone on', () => {
     const shop = new Shop({}, { servers: 3 })
     const { open } = SimNetwork.prototype
     const oneHost = vi.spyOn(SimNetwork.prototype, 'open').mockImplementation(function (process, address) {
-      if (process.name !== 'a') this.shareAddress(process.name, 'a')
+      if (process.name !== 'a') shop.shareAddress(process.name, 'a')
       return open.call(this, process, address)
     })
     onTestFinished(() => oneHost.mockRestore())

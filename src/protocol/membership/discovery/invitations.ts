@@ -32,8 +32,8 @@ export class Invitations {
   }
 
   /**
-   * A joiner returned `nonce`. Returns when that invitation was sent, or undefined if it is not fresh. One that was sent while the
-   * group agreed on admitting the joiner is void once the joiner is among the `members`.
+   * A joiner returned `nonce`. Returns when that invitation was sent, or undefined if it is not fresh. One that was
+   * sent while the group agreed on admitting the joiner is void once the joiner is among the `members`.
    */
   accept(nonce: number, members: readonly Peer[], nowMs: number, invitedFrom?: Endpoint): number | undefined {
     const invited = this.#open.get(nonce)

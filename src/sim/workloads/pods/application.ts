@@ -13,6 +13,8 @@ export interface PodStage {
   readonly clock: { readonly nowMs: number }
   readonly history: PodHistory
   readonly timeline: Timeline
+  /** Whether the pod's release promises true reasons for its exclusions. */
+  readonly isJudged: boolean
 }
 
 /** The program of a pod. Unless it is a dedicated server, it keeps writing new keys to a map. */
@@ -23,6 +25,7 @@ export class PodApplication implements Application {
   readonly #stage: PodStage
   /** When the last write that has been confirmed was made. */
   #wroteAtMs = -Infinity
+  #owesWriteFromMs = 0
 
   constructor(process: HostProcess, stage: PodStage, options: JoinOptions) {
     this.process = process
@@ -36,8 +39,13 @@ export class PodApplication implements Application {
     return this.process.options.witness === true || this.map !== undefined
   }
 
-  hasWrittenSince(ms: number): boolean {
-    return this.process.options.witness === true || this.#wroteAtMs >= ms
+  get unfinished(): string | undefined {
+    return this.process.options.witness || this.#wroteAtMs >= this.#owesWriteFromMs ? undefined : 'cannot write'
+  }
+
+  /** It is `unfinished` until a write that it makes from now on is confirmed. */
+  demandWrite(): void {
+    this.#owesWriteFromMs = this.#stage.clock.nowMs
   }
 
   get #event(): PodEvent {
@@ -63,7 +71,7 @@ export class PodApplication implements Application {
     group.on('batch', () => {})
     group.on('error', error => timeline.onFailed(process.id, error))
     group.on('rejoining', (_, reason) => {
-      history.exclusions.push({ ...this.#event, reason })
+      if (this.#stage.isJudged) history.exclusions.push({ ...this.#event, reason })
       timeline.count(process.id, `exclusions: ${reason}`)
     })
     if (options.witness) return

@@ -30,9 +30,10 @@ const lateIn =
     atMs >= fromMs + SORTED_OUT_MS && atMs <= untilMs
 
 export const POD_CHECKERS: WorkloadCheckers<JudgedPods> = {
-  /** Every copy has every confirmed write. Without logs, a warning of a loss excuses the writes before it. */
-  *'no-lost-write'({ writes, copies, hasLogs, lossesMs }) {
-    const owed = writes.filter(write => hasLogs || !lossesMs.some(atMs => atMs >= write.atMs))
+  /** Every copy has every confirmed write. Without logs, the end of all pods or a warning excuses earlier writes. */
+  *'no-lost-write'({ writes, copies, hasLogs, endsMs, lossesMs }) {
+    const excusedUntilMs = hasLogs ? -Infinity : Math.max(...endsMs, ...lossesMs)
+    const owed = writes.filter(({ atMs }) => atMs > excusedUntilMs)
     for (const [process, keys] of copies) {
       const lost = owed.filter(({ key }) => !keys.has(key))
       if (lost.length > 0)

@@ -25,8 +25,9 @@ export interface LastingCut {
 }
 
 export interface PodHistory {
-  /** The writes that the group must keep, unless a member reports their loss and the group has no logs. */
   readonly writes: ConfirmedWrite[]
+  /** When all pods of a group without logs have ended, and the map with them. */
+  readonly endsMs: number[]
   readonly exclusions: PodExclusion[]
   readonly waits: PodWait[]
   /** When each pause of a process has ended. */

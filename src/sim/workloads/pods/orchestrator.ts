@@ -19,6 +19,8 @@ export class Orchestrator {
   readonly plan: PodPlan
   readonly random: SeededRandom
   readonly history: PodHistory
+  /** Whether a pod has ended in silence. Without logs, the group remembers it as an absent holder of the map. */
+  hasAbsentHolder = false
   readonly #freeAddresses: string[] = []
   #names = 0
 
@@ -100,6 +102,7 @@ export class Orchestrator {
     const { cluster } = this
     const process = cluster.process(pod)!
     const endMs = cluster.sim.nowMs + GRACE_MS
+    this.#onFailure(pod)
     // A paused process handles the signal when it resumes.
     await cluster.sim.until(process.sleep(0))
     if (process.group !== undefined) {
@@ -115,6 +118,7 @@ export class Orchestrator {
   /** The pod's node fails. */
   vanish(pod: string): void {
     this.cluster.crash([pod], { isSilent: true })
+    this.hasAbsentHolder = true
     this.#remove(pod)
   }
 
@@ -125,10 +129,8 @@ export class Orchestrator {
 
   /** Waits until all pods are in one view, and each has written. */
   settle(): Promise<void> {
-    const { cluster } = this
-    const fromMs = cluster.sim.nowMs
-    const also = (): boolean => cluster.applications.every(each => each.hasWrittenSince(fromMs))
-    return cluster.mustSettle({ msMax: SETTLE_MS, also })
+    for (const application of this.cluster.applications) application.demandWrite()
+    return this.cluster.mustSettle({ msMax: SETTLE_MS })
   }
 
   #remove(pod: string): void {

@@ -32,9 +32,18 @@ class PodsRun {
   constructor(seed: number, options: ClusterOptions) {
     const random = new SeededRandom(seed).fork().fork()
     const plan = planOf(options, random)
-    const history: PodHistory = { writes: [], exclusions: [], waits: [], resumptions: [], serverFailures: [], cuts: [] }
+    const history: PodHistory = {
+      writes: [],
+      endsMs: [],
+      exclusions: [],
+      waits: [],
+      resumptions: [],
+      serverFailures: [],
+      cuts: [],
+    }
     const run = (process: HostProcess): PodApplication => {
-      const stage = { clock: cluster.sim, history, timeline: cluster.timeline }
+      const isJudged = cluster.isHeldTo('newcomers', process)
+      const stage = { clock: cluster.sim, history, timeline: cluster.timeline, isJudged }
       return new PodApplication(process, stage, kindOf(process.host) === 'client' ? CLIENT : plan.server)
     }
     const cluster: SimCluster<PodApplication> = new SimCluster(seed, plan.cluster, {

@@ -4,7 +4,7 @@ import type { Orchestrator } from './orchestrator.js'
 import { type Form, hasLogs, scales } from './plan.js'
 
 /** Something that happens to a settled deployment. */
-export interface Step {
+export interface PodStep {
   /** Default: all forms. */
   readonly isFor?: (form: Form) => boolean
   /** Whether the deployment must get through it while DNS answers with old records. */
@@ -16,7 +16,7 @@ const lacksLogs = (form: Form): boolean => !hasLogs(form)
 const CUT_CLIENTS_MIN = 6
 const CUT_MS = SORTED_OUT_MS + 10_000
 
-export const STEPS: Readonly<Record<string, Step>> = {
+export const STEPS: Readonly<Record<string, PodStep>> = {
   'rolling update': {
     async act(pods) {
       for (const pod of pods.pods('server')) {
@@ -151,7 +151,7 @@ export const STEPS: Readonly<Record<string, Step>> = {
       const { random, cluster, plan } = pods
       const gone = random.chance(0.5) ? pods.pods('server') : cluster.some(random, pods.pods('server'))
       await Promise.all(gone.map(pod => pods.end(pod)))
-      if (lacksLogs(plan.form) && pods.pods().length === 0) pods.history.writes.length = 0
+      if (lacksLogs(plan.form) && pods.pods().length === 0) pods.history.endsMs.push(cluster.sim.nowMs)
       await pods.wait(500, 3_000, 12_000)
       for (const pod of gone) {
         pods.replace(pod)
@@ -160,16 +160,19 @@ export const STEPS: Readonly<Record<string, Step>> = {
     },
   },
 
-  /** The new pods start while the old ones leave, so the state may end with them. */
+  /**
+   * The new pods start while the old ones leave, so the state may end with them. Pods that know of an absent holder
+   * would then wait for its copy, as the manual says. In that case they start afterwards.
+   */
   recreate: {
     isFor: lacksLogs,
     async act(pods) {
       const old = pods.pods()
       const ends = old.map(pod => pods.wait(0, 20, 300).then(() => pods.delete(pod)))
-      await pods.wait(0, 100, 1_000)
+      await (pods.hasAbsentHolder ? Promise.all(ends) : pods.wait(0, 100, 1_000))
       for (const pod of old) pods.replace(pod)
       await Promise.all(ends)
-      pods.history.writes.length = 0
+      pods.history.endsMs.push(pods.cluster.sim.nowMs)
     },
   },
 
@@ -196,9 +199,11 @@ export const STEPS: Readonly<Record<string, Step>> = {
       const added = Array.from({ length: CUT_CLIENTS_MIN + random.below(4) - old.length }, () => pods.start('client'))
       if (random.chance(0.5)) await pods.settle()
       const fromMs = cluster.sim.nowMs
-      const cutFrom = cutAmong(pods, [...old, ...added])
+      const clients = [...old, ...added]
+      const cutFrom = cutAmong(pods, clients)
       await cluster.sim.run(CUT_MS)
-      pods.history.cuts.push({ fromMs, untilMs: cluster.sim.nowMs, cutFrom })
+      if (clients.every(client => cluster.isHeldTo('newcomers', cluster.process(client)!)))
+        pods.history.cuts.push({ fromMs, untilMs: cluster.sim.nowMs, cutFrom })
       cluster.heal()
       await pods.settle()
       await Promise.all(added.map(pod => pods.delete(pod)))
