@@ -149,6 +149,7 @@ const LAYERS = {
       'recipes',
       'integrations/bus',
       'node/addresses/peer-resolver',
+      'node/addresses/peer-search',
       'node/network/silent-hosts',
     ],
     node: true,

@@ -86,7 +86,7 @@ export interface CheckedOptions {
   readonly signal: AbortSignal | undefined
 }
 
-const DEFAULT_PORT = 7475
+export const DEFAULT_PORT = 7475
 const MIB = 1_048_576
 /** Below this, a single packet takes a noticeable time, and the member's services wait behind it. */
 const BYTES_PER_SECOND_MIN = 10_000

@@ -1,5 +1,5 @@
 import { forwardingTo } from '../base/network-decorator.js'
-import type { NetworkHandler, NetworkPort } from '../base/ports.js'
+import type { NetworkHandler, NetworkPort, PeerContact } from '../base/ports.js'
 import type { Endpoint } from '../base/types.js'
 import type { PacketFate, PacketLog, PacketSender } from './account/packet-log.js'
 import type { Conditions, PathFaults } from './conditions.js'
@@ -582,6 +582,10 @@ export class SimNetworkPort implements NetworkPort {
     this.packetBytes = network.options.packetBytes
     this.receiveBufferBytes = network.options.receiveBufferBytes
     this.peers = network.peersOf(this)
+  }
+
+  get peerContacts(): readonly PeerContact[] | undefined {
+    return this.peers?.contacts
   }
 
   start(handler: NetworkHandler): void {

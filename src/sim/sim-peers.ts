@@ -1,6 +1,9 @@
+import type { PeerContact } from '../base/ports.js'
 import type { Endpoint } from '../base/types.js'
 import { INTERVAL_TICKS_MAX, TICK_MS } from '../node/addresses/peer-resolver.js'
+import { HEARD_MS } from '../node/addresses/peer-search.js'
 import { SilentHosts } from '../node/network/silent-hosts.js'
+import { DEFAULT_PORT } from '../runtime/options.js'
 import { isSame } from '../wire/endpoints.js'
 import { isSearch } from '../wire/sealed.js'
 
@@ -21,6 +24,7 @@ export interface PeerSite {
  */
 export class SimPeers {
   readonly #site: PeerSite
+  readonly #heardAtMs = new Map<string, number>()
   #own: Endpoint
   #silent: SilentHosts
   #addresses: readonly string[] = []
@@ -40,6 +44,14 @@ export class SimPeers {
     return this.#addresses
   }
 
+  get contacts(): PeerContact[] {
+    const hasAnswered = (address: string): boolean =>
+      this.#members.some(member => member.address === address) ||
+      this.#site.clock.nowMs - (this.#heardAtMs.get(address) ?? -Infinity) < HEARD_MS
+    const others = this.#addresses.filter(address => address !== this.#own.address)
+    return others.map(address => ({ endpoint: { address, port: DEFAULT_PORT }, hasAnswered: hasAnswered(address) }))
+  }
+
   reach(endpoints: readonly Endpoint[]): void {
     if (endpoints.length > 0) this.#members = endpoints
     if (this.#site.areMembersProbed) this.#silent.setMembers(endpoints)
@@ -54,6 +66,7 @@ export class SimPeers {
   }
 
   onHeard(from: Endpoint): void {
+    this.#heardAtMs.set(from.address, this.#site.clock.nowMs)
     this.#silent.onHeard(from, this.#site.clock.nowMs)
   }
 

@@ -106,6 +106,19 @@ describe('the search of another host', () => {
     expect(portsAt(2_100)).toEqual([7477])
   })
 
+  test('tells which hosts have answered lately, on any port', () => {
+    const { search } = open('any')
+    const silent = { address: '10.0.0.3', port: 7475 }
+    search.update([own, peer, silent], [])
+    search.search(packet, 0, () => {})
+    search.receive(packet, { ...peer, port: 7476 }, () => 1_000)
+    expect(search.contacts(2_000)).toEqual([
+      { endpoint: peer, hasAnswered: true },
+      { endpoint: silent, hasAnswered: false },
+    ])
+    expect(search.contacts(5_000).map(({ hasAnswered }) => hasAnswered)).toEqual([false, false])
+  })
+
   test('spares a host with a member of the view', () => {
     expect(open('any', [own, { ...peer, port: 7477 }]).portsAt(0)).toEqual([])
     expect(open('any', [own, { ...own, port: 7477 }]).portsAt(0)).toHaveLength(15)

@@ -19,10 +19,12 @@ export class World<Spawned = Group> extends Simulation {
   /** As `name CODE: text`. */
   readonly warnings: string[] = []
   readonly #common: JoinOptions
+  readonly #hasDns: boolean
 
   constructor(network: SimulationOptions = {}, common: JoinOptions = {}) {
     super(network)
-    this.#common = common
+    this.#hasDns = network.peers === true
+    this.#common = network.peers ? { peers: ['members.example'], ...common } : common
   }
 
   /** Adds the common options, and callbacks that fill `waits` and `warnings`. */
@@ -41,6 +43,7 @@ export class World<Spawned = Group> extends Simulation {
 
   /** Starts a process that reads all events, and lets no time pass. @param open  `openGroup` of its release */
   async spawn(name: string, options: JoinOptions = {}, open = openGroup): Promise<Spawned> {
+    if (this.#hasDns) this.dns.list(name)
     const group = await this.start(GROUP, this.optionsOf(name, options), open)
     this.groups[name] = group
     this.views[name] = []

@@ -12,7 +12,7 @@ const ENVELOPE_BYTES = 4
 /** How long a joiner waits for the listed port of another host before it tries the following ones. */
 const GRACE_MS = 80
 /** How long an endpoint counts as alive after its last packet. */
-const HEARD_MS = 3_000
+export const HEARD_MS = 3_000
 /** A client without a view may have a listed port. So a member that stays alone looks behind it this often. */
 const BEHIND_MS = 1_000
 const SEARCHES_PER_SECOND_MAX = 16

@@ -165,8 +165,8 @@ export class InstalledView {
     if (!this.isFollower) this.#changes.reviewVotes(nowMs)
     const announceAtMs = this.#isProfileInView ? Number.POSITIVE_INFINITY : nowMs
     this.#announcements = new ResendTimer(announceAtMs, WISH_MS_MIN, ANNOUNCE_MS_MAX)
-    this.#frames = new AgreementFrames(this.#agreement, view, rank, streams, nowMs, (suspects, proposer, nowMs) =>
-      this.#suspicions.verifySuspicions(suspects, proposer, nowMs),
+    this.#frames = new AgreementFrames(this.#agreement, view, rank, streams, nowMs, (...check) =>
+      this.#suspicions.verifySuspicions(...check),
     )
     const isAwaited = self.state === 'awaited' && view.members[rank].state === 'awaited'
     this.#lacksState = isAwaited || (view.logged && !self.hasLog)

@@ -9,7 +9,6 @@ import { type Release, THIS_RELEASE } from '../release.js'
 import { rotating, rotatingNetwork } from '../rotation.js'
 import type { SimNetworkPort } from '../sim-network.js'
 import type { CrashOptions, Simulation } from '../simulation.js'
-import type { FoundingAuditor } from './founding-auditor.js'
 import type { LossAuditor } from './loss-auditor.js'
 import { type DeployedOptions, joinOptionsOf } from './options.js'
 
@@ -37,7 +36,7 @@ export interface ClusterSite {
   readonly group: string
   readonly sharesClock?: boolean | undefined
   readonly losses: LossAuditor
-  readonly foundings: FoundingAuditor
+  readonly foundings: { watch(process: HostProcess, port: SimNetworkPort): void }
   /** For the processes that start from now on. */
   options: DeployedOptions
 }

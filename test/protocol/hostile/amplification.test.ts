@@ -44,6 +44,12 @@ describe.each([1_400, 8_972])('with long names and packets of %i bytes, an outsi
     expect(returnOf(story, [founder], () => ({ [kind]: {} }), 1_000)).toBeLessThanOrEqual(RETURN_MAX)
   })
 
+  test.each([true, false])('from the other members, by requests to join; peers: %s', hasPeers => {
+    const story = new Story({ config: { packetBytes, hasPeers } })
+    const [, second] = story.group('a', 'b', 'c')
+    expect(returnOf(story, [second], member => ({ join: { member } }))).toBeLessThanOrEqual(1)
+  })
+
   test('from a member without a quorum, by requests to join', { tags: 'slow' }, () => {
     const story = new Story({ config: { packetBytes } })
     const [survivor] = story.group(...NAMES)

@@ -136,9 +136,9 @@ test('a rotation drops no packet, and neither it nor a rejoin repeats a nonce', 
 })
 
 test.each([
-  [OLD, NEW, /stranger: .*TUTTI_SECRET_MISMATCH.*different secret/],
-  [OLD, undefined, /stranger: .*this process has none/],
-  [undefined, OLD, /stranger: .*without a secret/],
+  [OLD, NEW, /stranger: .*TUTTI_SECRET_MISMATCH.*different secret.*If it belongs to another one, keep the secrets/],
+  [OLD, undefined, /stranger: .*this process has none.*an address that has been reused/],
+  [undefined, OLD, /stranger: .*without a secret.*an address that has been reused/],
 ])('a group with %s and a joiner with %s stay apart, with a warning', async (secret, own, warning) => {
   const world = new TappedWorld()
   await world.spawn('member', { secret })

@@ -17,6 +17,7 @@ import { logMutants } from './log-mutants.mjs'
 import { machineMutants } from './machine-mutants.mjs'
 import { majorityMutants } from './majority-mutants.mjs'
 import { mapMutants } from './map-mutants.mjs'
+import { newcomerMutants } from './newcomer-mutants.mjs'
 import { operatorMutants } from './operator-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
 import { outageMutants } from './outage-mutants.mjs'
@@ -46,6 +47,7 @@ import { viewMutants } from './view-mutants.mjs'
  */
 export const mutants = [
   ...byzantineMutants,
+  ...newcomerMutants,
   ...restartMutants,
   ...restoreMutants,
   ...scalingMutants,

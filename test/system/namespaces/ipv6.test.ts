@@ -219,3 +219,53 @@ describe.runIf(isPossible)('a member that has chosen IPv4 (root)', () => {
     expect(output()).not.toMatch('TUTTI_IP_VERSION')
   })
 })
+
+describe.runIf(isPossible)('an interface with several addresses (root)', () => {
+  const OPTIONS = { peers: PEERS, interface: 'eth0' }
+
+  test('lets a member with peers bind the listed one', async () => {
+    const { first, second } = await twoHosts()
+    second.sh('ip address add fd77::2/64 dev eth0 nodad')
+    for (const [i, host] of [first, second].entries()) host.sh(`ip address add 2001:db8::${i + 1}/64 dev eth0 nodad`)
+    start(first, member(OPTIONS))
+    await expect.poll(start(second, member(OPTIONS)).output).toMatch('view of 2')
+    expect(second.sh('ss -Huan')).toContain('[fd77::2]:7475')
+  })
+
+  test('lets it wait for the listed one in place of the link-local one', async () => {
+    const { first, second } = await twoHosts()
+    start(first, member(OPTIONS))
+    const { output } = start(second, member(OPTIONS))
+    await expect.poll(output).toMatch('join waits')
+    second.sh('ip address add fd77::2/64 dev eth0 nodad')
+    await expect.poll(output).toMatch('view of 2')
+  })
+
+  test('lets it move to the listed one if that comes later', async () => {
+    const { first, second } = await twoHosts()
+    second.sh('ip address add 2001:db8::2/64 dev eth0 nodad')
+    start(first, member(OPTIONS))
+    const { output } = start(second, member(OPTIONS))
+    await expect.poll(output).toMatch('view of 1')
+    second.sh('ip address add fd77::2/64 dev eth0 nodad')
+    await expect.poll(output).toMatch('view of 2')
+  })
+
+  test.each([
+    ['multicast', { address }],
+    ['the name of an interface', { address, interface: 'eth0' }],
+    ['peers that do not list it', { peers: [PEERS[0]] }],
+  ])('lets a member with %s avoid a deprecated one', async (_, options) => {
+    const { second } = await twoHosts()
+    second.sh('ip address add fd77::2/64 dev eth0 nodad', 'ip address add fd77::3/64 dev eth0 nodad preferred_lft 0')
+    await expect.poll(start(second, member(options)).output).toMatch('view of 1')
+    expect(second.sh('ss -Huan')).toContain('[fd77::2]:7475')
+  })
+
+  test('keeps a deprecated one that peers lists', async () => {
+    const { second } = await twoHosts()
+    second.sh('ip address add fd77::2/64 dev eth0 nodad preferred_lft 0', 'ip address add fd77::3/64 dev eth0 nodad')
+    await expect.poll(start(second, member(OPTIONS)).output).toMatch('view of 1')
+    expect(second.sh('ss -Huan')).toContain('[fd77::2]:7475')
+  })
+})

@@ -4,6 +4,7 @@ import { type AgreedView, decodeDecisionOn, type ViewDecision } from '../../../w
 import type { Vote } from '../../paxos/acceptor.js'
 import { proposerOf, roundOf } from '../../paxos/ballot.js'
 import type { ClosableStreams } from '../effects.js'
+import type { SuspicionReports } from '../failure/suspicion-reports.js'
 import { decodeHeld } from './held-packets.js'
 import { decodeStandIns } from './stand-ins.js'
 import type { ViewAgreement } from './view-agreement.js'
@@ -18,6 +19,9 @@ const ROUND_MAX = 2 ** 36
 const ROUNDS_AT_ONCE = 2 ** 20
 const ROUND_MS = 10
 
+/** Whether this member agrees with the suspicions of a proposer. */
+type SuspicionCheck = SuspicionReports['verifySuspicions']
+
 /** Checks the control frames of view agreement in one view, and passes them to the agreement. */
 export class AgreementFrames {
   readonly #agreement: ViewAgreement
@@ -27,16 +31,15 @@ export class AgreementFrames {
   readonly #size: number
   readonly #installedAtMs: number
   #roundMax = ROUNDS_AT_ONCE
-  readonly #verifySuspicions: (suspects: readonly number[], proposer: number, nowMs: number) => boolean
+  readonly #verifySuspicions: SuspicionCheck
 
-  /** @param verifySuspicions  whether this member agrees with a proposer's suspicions */
   constructor(
     agreement: ViewAgreement,
     view: AgreedView,
     self: number,
     streams: ClosableStreams,
     installedAtMs: number,
-    verifySuspicions: (suspects: readonly number[], proposer: number, nowMs: number) => boolean,
+    verifySuspicions: SuspicionCheck,
   ) {
     this.#agreement = agreement
     this.#view = view
@@ -71,7 +74,8 @@ export class AgreementFrames {
   #onPrepare(rank: number, { ballot, accused, heard }: tutti.Prepare.$Properties, nowMs: number): boolean {
     const suspects = accused ?? []
     if (!this.#isBallot(ballot, rank) || suspects.some(suspect => suspect >= this.#size)) return false
-    this.#agreement.onPrepare(ballot, heard ?? [], this.#verifySuspicions(suspects, rank, nowMs), nowMs)
+    const promised = (heard ?? []).filter(each => each < this.#size)
+    this.#agreement.onPrepare(ballot, promised, this.#verifySuspicions(suspects, rank, promised, nowMs), nowMs)
     return true
   }
 

@@ -207,9 +207,14 @@ export class SuspicionReports {
    * Returns whether this member agrees with all suspicions of a proposer, and probes the suspects that it doubts.
    * Without this check, a proposer with one broken link could exclude a healthy member (C12 in
    * docs/internals/schedules.md). A follower leaves the check to the voters, because its promise decides nothing.
+   *
+   * The promise of a third member shows that it has made the check. A member that the reports of others do not reach
+   * would otherwise stall the ballot for good.
+   * @param promised  ranks of the members that have answered the ballot
    */
-  verifySuspicions(suspects: readonly number[], proposer: number, nowMs: number): boolean {
-    if (this.#isFollower) return true
+  verifySuspicions(suspects: readonly number[], proposer: number, promised: readonly number[], nowMs: number): boolean {
+    const { topology } = this.#streams
+    if (this.#isFollower || promised.some(rank => rank !== proposer && !topology.isFollower(rank))) return true
     const unshared = suspects.filter(rank => !this.#suspicions.isShared(rank, proposer, nowMs))
     for (const rank of unshared) this.#detector.verify(rank, nowMs)
     return unshared.length === 0

@@ -14,6 +14,7 @@ export interface PodStep {
 
 const lacksLogs = (form: Form): boolean => !hasLogs(form)
 const CUT_CLIENTS_MIN = 6
+const ENTRY_MS = 60_000
 const CUT_MS = SORTED_OUT_MS + 10_000
 
 export const STEPS: Readonly<Record<string, PodStep>> = {
@@ -198,9 +199,11 @@ export const STEPS: Readonly<Record<string, PodStep>> = {
       const old = pods.pods('client')
       const added = Array.from({ length: CUT_CLIENTS_MIN + random.below(4) - old.length }, () => pods.start('client'))
       if (random.chance(0.5)) await pods.settle()
-      const fromMs = cluster.sim.nowMs
       const clients = [...old, ...added]
       const cutFrom = cutAmong(pods, clients)
+      // Broken links show only after a client has entered, and DNS may keep it from the servers until then.
+      await cluster.sim.runUntil(() => added.every(pod => cluster.process(pod)!.group !== undefined), ENTRY_MS)
+      const fromMs = cluster.sim.nowMs
       await cluster.sim.run(CUT_MS)
       if (clients.every(client => cluster.isHeldTo('newcomers', cluster.process(client)!)))
         pods.history.cuts.push({ fromMs, untilMs: cluster.sim.nowMs, cutFrom })

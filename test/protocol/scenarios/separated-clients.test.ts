@@ -1,0 +1,55 @@
+// @module-tag slow
+
+import { ReplicatedMap } from 'tutti/map'
+import { expect, test } from 'vitest'
+import { World } from '../../setup/world.js'
+
+const CLIENTS = ['p', 'q', 'r', 's', 't', 'u', 'v']
+const SERVER = { servers: 3, witness: true, receive: true, confirm: 'majority', log: { dir: 'log' } } as const
+
+test('clients that reach only the servers are told of their broken links, and one keeps working', async () => {
+  const world = new World({ seed: 1, peers: true }, { failureTimeoutMs: 3_000 })
+  for (const name of 'abc') await world.add(name, SERVER)
+  for (const from of CLIENTS) for (const to of CLIENTS) if (from !== to) world.cut(from, to)
+  const wroteAtMs: Record<string, number> = {}
+  async function write(name: string): Promise<void> {
+    const orders = await ReplicatedMap.open(await world.spawn(name, { voter: false }), 'orders')
+    for (;;) {
+      await orders.set(name, 1).then(
+        () => (wroteAtMs[name] = world.nowMs),
+        () => {},
+      )
+      await world.sleep(500)
+    }
+  }
+  for (const name of CLIENTS) {
+    void write(name)
+    await world.run(100)
+  }
+  const exclusions = () => CLIENTS.flatMap(name => world.logs[name] ?? []).filter(line => line === 'excluded').length
+  await world.run(25_000)
+  const settled = exclusions()
+  await world.run(15_000)
+
+  expect(exclusions()).toBe(settled)
+  expect(world.warnings.filter(line => line.includes('TUTTI_SLOW_READER'))).toEqual([])
+  const [working, ...others] = CLIENTS.filter(name => wroteAtMs[name] > world.nowMs - 1_000)
+  expect([working, others]).toEqual([expect.any(String), []])
+  for (const name of CLIENTS.filter(name => name !== working))
+    expect(world.waits[name]).toMatchObject({ reason: 'network', members: expect.arrayContaining([working]) })
+})
+
+// q sends little to the hosts that it does not hear. So p hears q, but misses the reports in which q suspects p.
+test.each([5, 9, 13])(
+  'a client that cannot confirm a suspicion does not stall the view change; seed %i',
+  async seed => {
+    const world = new World({ seed, peers: true }, { failureTimeoutMs: 3_000 })
+    for (const name of 'abc') await world.add(name, { servers: 3 })
+    for (const name of CLIENTS) await world.add(name, { voter: false })
+    for (const from of CLIENTS) for (const to of CLIENTS) if (from !== to && from + to !== 'qp') world.cut(from, to)
+    for (const name of CLIENTS) world.groups[name].send('hello', { safe: true }).catch(() => {})
+    // The exclusions can take two view changes.
+    await world.run(10_000)
+    expect(world.groups.a.view.members.map(({ name }) => name)).toEqual(['a', 'b', 'c', 'p'])
+  },
+)

@@ -1,0 +1,73 @@
+import { describe, expect, test } from 'vitest'
+import { judge } from '../../../src/sim/cluster/checker.js'
+import { FOUNDING_CHECKERS, type Search } from '../../../src/sim/cluster/founding-auditor.js'
+import { POD_CHECKERS, SORTED_OUT_MS } from '../../../src/sim/workloads/pods/checkers.js'
+import type { JudgedPods } from '../../../src/sim/workloads/pods/history.js'
+
+describe('no-second-group', () => {
+  const broken = (search: Partial<Search>) =>
+    judge(FOUNDING_CHECKERS, [
+      { process: 'd', fromMs: 1_000, untilMs: 1_300, hasFoundGroup: false, reached: [], ...search },
+    ]).violations.length > 0
+  const reached = (sinceMs: number, isPrompt = false) => [{ process: 'a', sinceMs, isPrompt }]
+
+  test('finds a founder that could reach a member throughout its search', () => {
+    expect(broken({ reached: reached(1_000) })).toBe(true)
+  })
+
+  test('finds a joiner that has completed a new group, although a member could answer at once', () => {
+    expect(broken({ untilMs: 1_025, reached: reached(1_000, true) })).toBe(true)
+  })
+
+  test.each<[string, Partial<Search>]>([
+    ['a founder that reaches nobody', {}],
+    ['a joiner of the running group', { hasFoundGroup: true, reached: reached(1_000, true) }],
+    ['a member that became reachable late in the search', { reached: reached(1_010, true) }],
+    ['a short search on a lossy link', { untilMs: 1_025, reached: reached(1_000) }],
+  ])('accepts %s', (_, search) => expect(broken(search)).toBe(false))
+})
+
+describe('the checkers of pods', () => {
+  const LATE_MS = SORTED_OUT_MS + 1_000
+  const cutFrom = new Map([
+    ['p', ['q']],
+    ['q', ['p']],
+  ])
+  const good: JudgedPods = {
+    writes: [{ process: 'p', atMs: LATE_MS, key: 'tea' }],
+    endsMs: [],
+    exclusions: [{ process: 'q', atMs: 4_000, reason: 'silent' }],
+    waits: [{ process: 'q', atMs: 6_000, reason: 'network', members: ['p'] }],
+    resumptions: [],
+    serverFailures: [],
+    cuts: [{ fromMs: 0, untilMs: LATE_MS + 5_000, cutFrom }],
+    hasLogs: false,
+    lossesMs: [],
+    copies: new Map([['p', new Set(['tea'])]]),
+  }
+  const empty = new Map([['p', new Set<string>()]])
+  const excluded = (reason, atMs = 8_000) => ({ exclusions: [{ process: 'q', atMs, reason }] })
+  const told = (reason, ...members: string[]) => ({ waits: [{ process: 'q', atMs: 6_000, reason, members }] })
+
+  test.each<[string, Partial<JudgedPods>, ...string[]]>([
+    ['a good history', {}],
+    ['a lost write', { copies: empty }, 'no-lost-write'],
+    ['a reported loss', { copies: empty, lossesMs: [LATE_MS] }],
+    ['a loss after the report', { copies: empty, lossesMs: [LATE_MS - 1] }, 'no-lost-write'],
+    ['a reported loss with logs', { copies: empty, lossesMs: [LATE_MS], hasLogs: true }, 'no-lost-write'],
+    ['the end of all pods', { copies: empty, endsMs: [LATE_MS] }],
+    ['a client that is called slow', excluded('slow'), 'true-reason'],
+    ['a pause', { ...excluded('paused'), resumptions: [{ process: 'q', atMs: 7_000 }] }],
+    ['an old pause', { ...excluded('paused'), resumptions: [{ process: 'q', atMs: 1_000 }] }, 'true-reason'],
+    ["another's pause", { ...excluded('paused'), resumptions: [{ process: 'p', atMs: 7_000 }] }, 'true-reason'],
+    ['an outage', { ...excluded('outage'), serverFailures: [{ process: 'a', atMs: 1_000 }] }],
+    ['an outage that never was', excluded('outage'), 'true-reason'],
+    ['a silent wait', { waits: [] }, 'cut-named'],
+    ['a wait for another reason', told('view-change', 'p'), 'cut-named'],
+    ['a working link that is called broken', told('network', 'p', 'a'), 'cut-named'],
+    ['endless exclusions', excluded('silent', LATE_MS), 'cut-settles'],
+    ['a group without a working client', { writes: [] }, 'cut-named', 'cut-settles'],
+  ])('judge %s', (_, changes, ...checkers) => {
+    expect(judge(POD_CHECKERS, { ...good, ...changes }).violations.map(({ checker }) => checker)).toEqual(checkers)
+  })
+})
