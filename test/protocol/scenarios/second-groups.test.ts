@@ -61,7 +61,7 @@ describe.each([true, false])('with peers: %s', peers => {
     const world = new World({ seed: 1, peers }, { servers: 3 })
     await world.add('x')
     void world.spawn('y')
-    await world.run(200)
+    await world.run(40)
     expect(namesIn(world, 'y')).toEqual(['x', 'y'])
   })
 })

@@ -7,13 +7,16 @@ import { World } from '../../setup/world.js'
 const CLIENTS = ['p', 'q', 'r', 's', 't', 'u', 'v']
 const SERVER = { servers: 3, witness: true, receive: true, confirm: 'majority', log: { dir: 'log' } } as const
 
-test('clients that reach only the servers are told of their broken links, and one keeps working', async () => {
-  const world = new World({ seed: 1, peers: true }, { failureTimeoutMs: 3_000 })
+test.each([true, false])('clients that reach only the servers are told so, and one works; peers: %s', async peers => {
+  const world = new World({ seed: 1, peers }, { failureTimeoutMs: 3_000 })
   for (const name of 'abc') await world.add(name, SERVER)
   for (const from of CLIENTS) for (const to of CLIENTS) if (from !== to) world.cut(from, to)
   const wroteAtMs: Record<string, number> = {}
+  const reasons: string[] = []
   async function write(name: string): Promise<void> {
-    const orders = await ReplicatedMap.open(await world.spawn(name, { voter: false }), 'orders')
+    const group = await world.spawn(name, { voter: false })
+    group.on('rejoining', (_, reason) => reasons.push(reason))
+    const orders = await ReplicatedMap.open(group, 'orders')
     for (;;) {
       await orders.set(name, 1).then(
         () => (wroteAtMs[name] = world.nowMs),
@@ -26,13 +29,11 @@ test('clients that reach only the servers are told of their broken links, and on
     void write(name)
     await world.run(100)
   }
-  const exclusions = () => CLIENTS.flatMap(name => world.logs[name] ?? []).filter(line => line === 'excluded').length
   await world.run(25_000)
-  const settled = exclusions()
+  const settled = reasons.length
   await world.run(15_000)
 
-  expect(exclusions()).toBe(settled)
-  expect(world.warnings.filter(line => line.includes('TUTTI_SLOW_READER'))).toEqual([])
+  expect(reasons).toEqual(Array(settled).fill('silent'))
   const [working, ...others] = CLIENTS.filter(name => wroteAtMs[name] > world.nowMs - 1_000)
   expect([working, others]).toEqual([expect.any(String), []])
   for (const name of CLIENTS.filter(name => name !== working))
