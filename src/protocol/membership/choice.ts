@@ -33,8 +33,8 @@ const NEWCOMER_MS = SEARCH_MS / 4
 /** How long a joiner that has accepted an invitation refuses those of other lineages. */
 const INVITATION_MS = 1_000
 /**
- * How long a joiner holds back its answer to a provisional lineage. The members of an established one get the same
- * request, and answer within this time. It delays no join, because a coordinator waits as long for other joiners.
+ * How long a joiner listens before it answers a provisional lineage. The members of an established one get the same
+ * requests, and answer within this time. It delays no join, because a coordinator waits as long for other joiners.
  */
 const HEAD_START_MS = 20
 
@@ -144,6 +144,9 @@ interface Invited {
 }
 
 const invitedFromMs = (seen: Sightings): number => seen.last('invitation')?.sinceMs ?? 0
+/** Since when a joiner has heard others, and so has had a working network. */
+const connectedFromMs = (seen: Sightings): number =>
+  Math.min(invitedFromMs(seen), seen.last('better founder')?.sinceMs ?? Number.POSITIVE_INFINITY)
 const mayLoseState = (s: Invited, seen: Sightings): boolean =>
   s.isHeir && seen.last('prevailing group')?.lineage !== s.into
 
@@ -169,7 +172,7 @@ export const JOINING = [
   // 1. x starts behind a firewall, and waits for a second server. 2. y reaches both x and the group. 3. x invites
   // first. 4. They confirm writes, which the merge with the group discards.
   ['wait', 'established group', (s, seen) => s.isProvisional && seen.untilMs('established group')],
-  ['wait', 'head start', (s, seen) => s.isProvisional && invitedFromMs(seen) + HEAD_START_MS],
+  ['wait', 'head start', (s, seen) => s.isProvisional && connectedFromMs(seen) + HEAD_START_MS],
   ['join', 'no other invitation', (s, seen) => (seen.last('accepted invitation')?.lineage ?? s.into) === s.into],
   // Two groups that do not reach each other may both invite it. One would then wait for a member that never comes.
   ['wait', 'invited elsewhere', (_, seen) => (seen.last('accepted invitation')?.sinceMs ?? 0) + INVITATION_MS],

@@ -116,6 +116,8 @@ enumerate('an invitation', JOINING, rules => {
     const actAt = (nowMs: number) => choose(rules, s, invited, nowMs).act
     demand((actAt(1_005) === 'wait') === s.isProvisional, 'an established group has time to answer', s)
     demand(actAt(1_020) === 'join', 'but no longer than a coordinator collects joiners', s)
+    invited.note('better founder', 700)
+    demand(actAt(1_005) === 'join', 'servers that have started together do not wait for each other', s)
     invited.note('established group', 1_010)
     demand((actAt(1_100) === 'wait') === s.isProvisional, 'nobody completes a provisional group beside it', s)
   }
