@@ -91,12 +91,20 @@ export class FoundingAuditor {
       if (endpoints.length === 0) return
       port.onReach = undefined
       // A member that passes a view before its start has it from its log, and restarts that group.
-      if (!port.process.isStarted) return
+      if (!port.process.isStarted || this.#hasOlderMember(endpoints)) return
       look()
       const hasFoundGroup = [...running].some(known => endpoints.some(endpoint => isSame(endpoint, known)))
       this.searches.push({ process: process.id, fromMs: fromMs!, untilMs: sim.nowMs, hasFoundGroup, reached })
     }
     keepLooking()
+  }
+
+  /** The invitation of an older member does not say that its group is provisional. */
+  #hasOlderMember(view: readonly Endpoint[]): boolean {
+    return this.#cluster.processes.some(process => {
+      const own = this.#ports.get(process)?.endpoint
+      return own && view.some(endpoint => isSame(endpoint, own)) && !this.#cluster.isHeldTo('newcomers', process)
+    })
   }
 
   /** @param before  the result of the previous look */
