@@ -88,16 +88,25 @@ export async function createLogDirectory<T>(dir: string, fill: (draft: string) =
   }
 }
 
+/** They share one listener, because Node.js takes more than ten for a leak. */
+const undosAtExit = new Set<() => void>()
+
+function undoAll(): void {
+  for (const undo of undosAtExit) undo()
+}
+
 /** Calls `undo` if `act` fails, or if the process exits before `act` has ended. */
 async function undoingOnFailure<T>(undo: () => void, act: () => Promise<T>): Promise<T> {
-  process.once('exit', undo)
+  if (undosAtExit.size === 0) process.on('exit', undoAll)
+  undosAtExit.add(undo)
   try {
     return await act()
   } catch (error) {
     undo()
     throw error
   } finally {
-    process.off('exit', undo)
+    undosAtExit.delete(undo)
+    if (undosAtExit.size === 0) process.off('exit', undoAll)
   }
 }
 
