@@ -87,7 +87,7 @@ test.each(EVERY_CASE ? SHARED : SHARED.slice(0, 2))(
 test('random loss on a path with jitter does not hold the window at its minimum', async () => {
   const scenario = { ...LINK_SCENARIOS.find(each => each.name === 'jitter5/8M')!, loss: 0.05 }
   const goodputs = []
-  for (const seed of [1, 2, 3, 4, 5]) goodputs.push((await simulateLinks(scenario, { seed })).goodput)
-  // The median of 20 seeds is 0.4. A window at its minimum gives less than 0.1.
+  for (let seed = 1; seed <= 19; seed++) goodputs.push((await simulateLinks(scenario, { seed })).goodput)
+  // The median of 40 seeds is 0.4, and a fifth are below 0.25. A window at its minimum gives less than 0.1.
   expect(median(goodputs)).toBeGreaterThan(0.25)
 })
