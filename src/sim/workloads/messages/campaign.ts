@@ -37,7 +37,7 @@ export async function runCampaign(
 export function messageWorkload(options: ScheduleOptions = {}): Workload<Run & Verdict> {
   checkScheduleOptions(options)
   return {
-    guarantees: [...Object.keys(FOUNDING_CHECKERS), ...checkers.map(checker => checker.name)],
+    guarantees: [...checkers.map(checker => checker.name), ...Object.keys(FOUNDING_CHECKERS)],
     run: async seed => playSchedule(scheduleOf(seed, options)),
   }
 }

@@ -66,7 +66,7 @@ class PodsRun {
     cluster.timeline.count(
       'sim',
       `form: ${plan.form}`,
-      JSON.stringify({ ...plan, cluster: { ...plan.cluster, release: undefined } }),
+      JSON.stringify({ ...plan, cluster: { ...plan.cluster, release: undefined, packets: undefined } }),
     )
     for (let i = 0; i < (plan.cluster.servers ?? 3); i++) pods.start('server')
     for (let i = 0; i < plan.clients; i++) pods.start('client')
