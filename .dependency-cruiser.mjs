@@ -36,7 +36,7 @@ const LAYERS = {
   copies: { node: true },
   async: { layers: ['errors'], node: true },
   'async-scope': { node: true },
-  reader: { layers: ['async'] },
+  reader: { layers: ['async', 'types'] },
   'on-demand-storage': { node: true },
   input: { layers: ['errors', 'types'], node: true },
   'unknown-options': { layers: ['errors', 'input'], node: true },
@@ -46,6 +46,7 @@ const LAYERS = {
   types: { layers: ['members', 'agreed-view'] },
   health: { layers: ['types'] },
   reports: { layers: ['types'] },
+  'slow-sequencer': { layers: ['types'] },
   'view-cause': { layers: ['types', 'prose'] },
   message: { layers: ['types', 'inspect', 'copies'] },
   delivery: { layers: ['types', 'message', 'inspect', 'slab', 'agreed-view'] },
@@ -111,7 +112,7 @@ const LAYERS = {
     packages: ['@msgpack/msgpack', 'lru-cache'],
   },
   group: {
-    layers: [...BELOW_RUNTIME, 'seal', 'engine', 'byzantine', 'runtime', 'services', 'compat'],
+    layers: [...BELOW_RUNTIME, 'slow-sequencer', 'seal', 'engine', 'byzantine', 'runtime', 'services', 'compat'],
     node: true,
   },
 
@@ -200,6 +201,7 @@ const LAYERS = {
       'errors',
       'health',
       'reports',
+      'slow-sequencer',
       'view-cause',
       'async',
       'async-scope',

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { pictureOf, scalePictureOf } from './picture.mjs'
 import { summaryTable } from './summary.mjs'
-import { headlineTable, machineText, sectionTable, usualMachine } from './tables.mjs'
+import { headlineTable, machineText, sectionTable, sickTable, usualMachine } from './tables.mjs'
 
 const at = path => new URL(path, import.meta.url)
 const textOf = path => readFileSync(at(`../../${path}`), 'utf8')
@@ -32,6 +32,7 @@ export function* documents(results) {
   yield filled(MAIN_PAGE, [['machine', machineText(results)], ...tablesOf(MAIN_PAGE, machine)])
   yield filled(RESULTS_PAGE, [['summary', summaryTable(results)], ...tablesOf(RESULTS_PAGE, machine)])
   yield filled(PLATFORMS_PAGE, tablesOf(PLATFORMS_PAGE))
+  yield filled('docs/operations/failures.md', [['sick-main', sickTable(results.sick)]])
   yield [at('../../docs/performance.svg'), pictureOf(results), []]
   yield [at('../../docs/scale.svg'), scalePictureOf(results), []]
   yield filled('README.md', [['headline', headlineTable(results)]])

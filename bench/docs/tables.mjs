@@ -60,6 +60,26 @@ export function headlineTable(results) {
   return [table(['', 'tutti', 'for comparison'], lines), wrapped(method), conditions].join('\n')
 }
 
+/** The rows of the section `sick` that the page about failures repeats. */
+const MAIN_FAULTS = [
+  /^A subscriber hangs/,
+  /fast feed/,
+  /1 s in every 3$/,
+  /^Its host/,
+  /20 %/,
+  /^Three.*4 s/,
+  /^The hosts/,
+]
+
+export function sickTable(result) {
+  if (result === undefined) return 'No results: run `npm run bench:docs -- sick`.\n'
+  const roles = ['client', 'server', 'sequencer']
+  const rows = MAIN_FAULTS.map(label => Object.entries(result.rows).find(([each]) => label.test(each)))
+  const percent = runs => (runs === undefined ? '' : `${Math.round(median(runs))}`)
+  const lines = rows.map(([label, row]) => [label, ...roles.map(role => percent(row[role]))])
+  return table(['The fault, and who has it', ...roles.map(role => result.columns[role])], lines)
+}
+
 /** Sections can be measured separately, so the rows may differ in their conditions. */
 function conditionsOfRows(results) {
   const isOneMachine = results.every(({ machine }) => machine === results[0].machine)

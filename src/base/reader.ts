@@ -1,9 +1,8 @@
 import { NOTHING } from './async.js'
+import type { UnreadStats } from './types.js'
 
 /** A loop or a callback of the application that takes buffered messages one at a time. `leave` lets it catch up. */
-export interface Reader {
-  /** What it reads, such as "the subscription 'orders.>'". */
-  readonly subject: string
+export interface Reader extends Pick<UnreadStats, 'kind' | 'subject'> {
   /**
    * tutti sees the end of a callback. A loop shows that it has finished a message only by asking for the next one. So a
    * generator that nobody reads any more looks like a loop that is still at work.
@@ -13,10 +12,16 @@ export interface Reader {
   readonly isBehind: boolean
   /** The number of messages that it has not taken. */
   readonly unread: number
+  /** The part of `unread` that waits for this reader itself, and not behind another one. */
+  readonly backlog: number
+  /** Whether a loop or a callback has taken something, and has not asked for more. */
+  readonly isBusy: boolean
   /** Changes whenever it gets further. */
   readonly progress: number
   /** When it last took a message and left none unread. */
   readonly tookLastAtMs: number
+  /** The group has excluded its member for reading too slowly. */
+  onExcludedAsSlow?(): void
 }
 
 const RESOLVED = Promise.resolve()
@@ -41,3 +46,18 @@ export function traceBody<T>(reader: Reader, next: Promise<T>): Promise<T> {
 
 /** Whether the code that runs now is known to be the body of that reader. */
 export const isRunning = (reader: Reader): boolean => reader === running
+
+const streamed = new WeakSet<Reader>()
+
+/**
+ * Lets `feedsStream` tell a loop from a stream such as `Readable.from(subscription)`. `for await` calls `next` as soon
+ * as it has the iterator. A stream waits until something reads from it.
+ * @param asked  changes with a call of `next`
+ */
+export function onIteratorTaken(reader: Reader, asked: () => unknown): void {
+  const before = asked()
+  process.nextTick(() => (asked() === before ? streamed.add(reader) : streamed.delete(reader)))
+}
+
+/** Whether the application reads through a stream, which it may pause on purpose. */
+export const feedsStream = (reader: Reader): boolean => streamed.has(reader)

@@ -175,6 +175,26 @@ export type Plaintext = 'send' | 'accept'
 /** How a member with a secret treats unencrypted packets. */
 export type Sealing = Pick<MemberReport, 'sealed' | 'plaintext'>
 
+/** A reader of the application that has unread messages. */
+export interface UnreadStats {
+  /** A subscription of a bus, a loop over the group or a channel, or a watcher of a map. */
+  readonly kind: 'subscription' | 'loop' | 'watcher'
+  /** What it reads, such as "the subscription 'orders.>'". */
+  readonly subject: string
+  /** For a full subscription, this includes the messages of other topics that wait behind it. */
+  readonly messages: number
+  /** How long it has had unread messages without a break. */
+  readonly behindMs: number
+}
+
+/** A sequencer that delays the writes, where another voter would not. */
+export interface SlowSequencer {
+  readonly name: string
+  readonly cause: 'stalls' | 'distance'
+  /** The mean length of its stalls, or the round trip to it. */
+  readonly ms: number
+}
+
 /** State and counters of a member, which it reports even without a quorum. */
 export interface MemberReport {
   readonly name: string
@@ -233,6 +253,10 @@ export interface MemberReport {
   readonly servers?: { readonly expected: number; readonly present: number }
   /** Present with `confirm: 'majority'`: up to 16 members that lag the most, as in `Stats.lagMs`. */
   readonly laggards?: readonly { readonly rank: number; readonly ms: number }[]
+  /** The first entries of `Stats.unread`, with long subjects shortened. Absent if there are none. */
+  readonly unread?: readonly UnreadStats[]
+  /** As in `Stats`. Absent instead of null. */
+  readonly slowSequencer?: SlowSequencer
   /** Present in a Byzantine group. */
   readonly health?: Health
   /**
@@ -368,6 +392,10 @@ export interface Stats extends Sending {
    * message that the member has not. Less than 10 ms counts as 0. Empty in any other group.
    */
   lagMs: Record<string, number>
+  /** This member's readers that have had unread messages for a second or longer, the longest first. */
+  unread: UnreadStats[]
+  /** Null unless this member has found that the sequencer delays the writes. */
+  slowSequencer: SlowSequencer | null
   /** The fault of the disk that holds this member's log. Null if the disk works, or there is no log. */
   diskFault: DiskFault | null
   /**

@@ -4,6 +4,7 @@ import { TuttiError } from '../base/errors.js'
 import { healthText } from '../base/health.js'
 import type { ClockPort } from '../base/ports.js'
 import { clause, listed } from '../base/prose.js'
+import { adviceOn } from '../base/slow-sequencer.js'
 import type {
   DiskFault,
   Endpoint,
@@ -11,6 +12,7 @@ import type {
   FaultyEvent,
   Health,
   Member,
+  SlowSequencer,
   View,
   ViewChange,
 } from '../base/types.js'
@@ -146,6 +148,7 @@ export class Diagnostics implements Reporter {
     else if (event.type === 'started-before') this.warn('TUTTI_FIRST_START', STARTED_BEFORE)
     else if (event.type === 'relisted') this.warn('TUTTI_BYZANTINE_MEMBERS', relisted(event.names))
     else if (event.type === 'outdated') this.#onOutdated(event.at)
+    else if (event.type === 'slow-sequencer') this.#onSlowSequencer(event.sequencer)
     else if (event.type === 'stale') this.#onStale(event)
     else if (event.type === 'abandoned' || event.type === 'excluded') this.#hasReportedLoss = false
     else if (event.type === 'report') this.#emit('report', event.report)
@@ -253,6 +256,11 @@ export class Diagnostics implements Reporter {
   #onOutdated(at: Endpoint): void {
     const problem = `another group with this name has a member at ${textOf(at)}, and runs a release without quorumMin`
     this.warn('TUTTI_OUTDATED', `${problem}. The two groups cannot merge until you upgrade its members`)
+  }
+
+  #onSlowSequencer(sequencer: SlowSequencer): void {
+    const { problem, remedy } = adviceOn(sequencer)
+    this.warn('TUTTI_SLOW_SEQUENCER', `the sequencer ${sequencer.name} ${problem}. ${remedy}`)
   }
 
   #onStale({ as, missing }: Extract<EngineEvent, { type: 'stale' }>): void {

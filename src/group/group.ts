@@ -148,6 +148,7 @@ export class Group extends Messenger<GroupEvents> {
       ...engineConfigOf(options, ports, persisted),
       disk: this.#disk,
       memoryUse: () => this.#services.replicas.memory.use,
+      unread: () => this.#context.backlogs.stats,
       sealing: () => this.#sealed?.sealing,
     }
     const engine = mode.newEngine(this.#config, ports.clock.now())
@@ -421,7 +422,8 @@ export class Group extends Messenger<GroupEvents> {
 
   stats(): Stats {
     const requests = this.#services.crashTolerant?.requests.tallies.stats ?? []
-    return { ...this.#driver.stats(), requests, sealed: this.#sealed?.isSealed ?? false }
+    const unread = this.#context.backlogs.stats
+    return { ...this.#driver.stats(), requests, unread, sealed: this.#sealed?.isSealed ?? false }
   }
 
   /**
@@ -631,6 +633,7 @@ export class Group extends Messenger<GroupEvents> {
     this.#transfer.abandon()
     if (this.#lifecycle.isLeaving) this.#depart()
     this.#deliver([{ type: 'excluded', incarnation, reason }], false)
+    if (reason === 'slow') this.#windDown.readers.onExcludedAsSlow()
   }
 
   #handOver(): void {

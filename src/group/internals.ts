@@ -6,6 +6,7 @@ import type { Lifecycle } from '../runtime/lifecycle.js'
 import type { SendManager } from '../runtime/send-manager.js'
 import type { TurnBudget } from '../runtime/turn-budget.js'
 import type { AwaitedCall } from '../runtime/unread/loop-calls.js'
+import type { UnreadMonitor } from '../runtime/unread/monitor.js'
 import type { ReadAhead } from '../runtime/unread/read-ahead.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
 import type { Durability } from '../services/durability.js'
@@ -128,6 +129,10 @@ export class GroupInternals {
 
   get readers(): Pick<ReaderRegistry, 'add' | 'report' | 'areAwaited'> {
     return this.#windDown.readers
+  }
+
+  get backlogs(): Pick<UnreadMonitor, 'onBehind'> {
+    return this.#context.backlogs
   }
 
   get reporter(): Pick<Reporter, 'onWaiting' | 'onListenerError'> {

@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events'
 import type { Delivery, GroupEvent } from '../base/delivery.js'
 import { optionError, type TuttiError } from '../base/errors.js'
+import type { Reader } from '../base/reader.js'
 import type { Member } from '../base/types.js'
 import type { MemberContext } from '../runtime/context.js'
 import type { Dispatcher } from '../runtime/dispatcher.js'
@@ -70,9 +71,10 @@ export abstract class Messenger<
     const consume = (delivery: Delivery) => this.#messaging.context.unread.consume(delivery)
     const now = () => this.#messaging.context.clock.now()
     const after = (ms: number, fire: () => void) => this.#messaging.context.driver.after(ms, fire)
+    const onBehind = (loop: Reader) => this.#messaging.context.backlogs.onBehind(loop)
     this.#tag = tag
     this.#channelClass = tag === 0 ? 0 : classOfChannel(tag)
-    this.outlet = new Listeners(name, this.#emitter, consume, { now, after }, error => this.raise(error))
+    this.outlet = new Listeners(name, this.#emitter, consume, { now, after, onBehind }, error => this.raise(error))
     this.events = new EventQueue(this.outlet)
     this.#watchListeners()
   }

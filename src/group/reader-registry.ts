@@ -39,6 +39,10 @@ export class ReaderRegistry {
     return () => void this.#sources.delete(source)
   }
 
+  onExcludedAsSlow(): void {
+    for (const reader of this.#all) reader.onExcludedAsSlow?.()
+  }
+
   /** Must be called within the application's call of `leave`. */
   onLeave(): void {
     this.#caller = this.#all.find(reader => isRunning(reader) && reader.unread === 0)

@@ -12,6 +12,7 @@ import { Reachability } from './reachability.js'
 import { Stint } from './stint.js'
 import { TurnBudget } from './turn-budget.js'
 import { UnreadLedger } from './unread/ledger.js'
+import { UnreadMonitor } from './unread/monitor.js'
 import { type Pending, TaskMonitor, type Waiting, WaitMonitor } from './wait-monitor.js'
 
 /** Tells the application about problems that do not end the membership. */
@@ -40,6 +41,7 @@ export class MemberContext {
   readonly tasks: TaskMonitor
   readonly budget: TurnBudget
   readonly unread: UnreadLedger
+  readonly backlogs = new UnreadMonitor(this)
   readonly reachability = new Reachability()
   stint = new Stint()
   /** The application's view, which outlasts its stint. The engine's view can be ahead of it. */

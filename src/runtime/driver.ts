@@ -283,7 +283,7 @@ export class Driver {
     noteSource(this.#engine.counters, from, 1)
   }
 
-  stats(): Omit<Stats, 'sealed' | 'requests'> {
+  stats(): Omit<Stats, 'sealed' | 'requests' | 'unread'> {
     const { counters, slowReaders, status } = this.#engine
     const { dropped, droppedFrom } = counters
     const { clock, network } = this.#ports
@@ -300,6 +300,7 @@ export class Driver {
       ...disks,
       ...drops,
       health,
+      slowSequencer: this.#engine.crashTolerant?.slowSequencer ?? null,
       lagMs: Object.fromEntries(lags ?? []),
       path: network.path,
       readPath: network.readPath ?? 'datagrams',

@@ -1,5 +1,5 @@
 import type { GroupEvent } from '../base/delivery.js'
-import { type Reader, traceBody } from '../base/reader.js'
+import { onIteratorTaken, type Reader, traceBody } from '../base/reader.js'
 
 /** The sequence of events over which an iterator runs. */
 export interface Iterated {
@@ -21,6 +21,7 @@ export interface Iterated {
  */
 export function iterate(events: Iterated, reader: Reader): AsyncIterableIterator<GroupEvent> {
   let state: 'new' | 'open' | 'over' = 'new'
+  onIteratorTaken(reader, () => state)
   const end = (): void => {
     const wasOpen = state === 'open'
     state = 'over'

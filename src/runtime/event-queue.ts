@@ -48,6 +48,8 @@ export interface EventQueueOutlet {
   emitMessage(message: Message<'message'> | Message<'told'>): void
   /** Messages are dropped, because there is no listener for them. */
   onDrop(): void
+  /** See `UnreadMonitor.onBehind`. */
+  onBehind(loop: Reader): void
   now(): number
   after(ms: number, fire: () => void): void
   /** Whether there are 'batch' listeners, and 'message' listeners. */
@@ -98,6 +100,7 @@ export class EventQueue {
 
   /** Adds events. The caller does not use the array again. */
   push(batch: DeliveredEvent[]): void {
+    if (this.loop !== undefined && !this.hasUnreadMessages) this.#outlet.onBehind(this.loop)
     if (this.#hasBegun && this.#head === this.#held.length) {
       this.#held = batch
       this.#head = 0
@@ -135,6 +138,7 @@ export class EventQueue {
       this.#isPulling = false
       const at = this.#held.indexOf(source, this.#head)
       if (at < 0) return
+      if (this.loop !== undefined && !this.hasUnreadMessages) this.#outlet.onBehind(this.loop)
       this.#held.splice(at, batch === null ? 1 : 0, ...(batch ?? []))
       this.flush()
     })
@@ -268,13 +272,17 @@ export class EventQueue {
 
   /** Unlike `hasUnread`, this ignores views, which stay unread for ever at a member that only sends. */
   get hasUnreadMessages(): boolean {
-    return this.hasUnread && this.#held.findLastIndex(isDelivery) >= this.#head
+    const last = this.hasUnread ? this.#held.findLastIndex(isDelivery) : -1
+    return last > this.#head || (last === this.#head && this.#partReader?.left !== 0)
   }
 
   get unreadMessages(): number {
-    const counts = this.#held.slice(this.#head).map(event => (event instanceof Delivery ? event.count : 0))
-    if (this.#partReader !== null) counts[0] = this.#partReader.left
-    return counts.reduce((sum, count) => sum + count, 0)
+    let count = this.#partReader?.left ?? 0
+    for (let i = this.#head + (this.#partReader === null ? 0 : 1); i < this.#held.length; i++) {
+      const event = this.#held[i]
+      if (event instanceof Delivery) count += event.count
+    }
+    return count
   }
 
   /**
@@ -306,6 +314,7 @@ export class EventQueue {
           throw optionError('the group has an iterator already. Only one loop at a time can iterate over it')
         this.#isIterated = true
         this.loop = loop
+        if (this.hasUnreadMessages) this.#outlet.onBehind(loop)
       },
       next: () => this.#next(),
       isLast: () =>
@@ -332,6 +341,7 @@ export class EventQueue {
   #newLoop(): Reader {
     const queue = this
     return {
+      kind: 'loop',
       subject: this.#outlet.subject,
       isCallback: false,
       get isBehind() {
@@ -341,6 +351,12 @@ export class EventQueue {
       },
       get unread() {
         return queue.unreadMessages
+      },
+      get backlog() {
+        return queue.loop === this ? queue.unreadMessages : 0
+      },
+      get isBusy() {
+        return queue.isInLoopBody
       },
       get progress() {
         return queue.taken

@@ -19,6 +19,7 @@ import { NAME_CHECK_BYTES } from './group-name.js'
 import { HEADER_BYTES } from './header.js'
 import { CONTROL_BYTES_MAX, MEMBERS_MAX, NAME_BYTES_MAX } from './limits.js'
 import { decodeMeta, encodeMeta, metaBytes } from './meta.js'
+import { decodeDelays, encodeReader, encodeSequencer } from './reported-delays.js'
 import { decodeSeatId, encodeSeatId } from './seats.js'
 import type { Peer } from './view-codec.js'
 import { identityOf } from './view-codec.js'
@@ -65,6 +66,8 @@ const WRAPPER_BYTES = 5
 /** Tag and length of a name. */
 const NAME_OVERHEAD_BYTES = 3
 const META_OVERHEAD_BYTES = 4
+/** Tag and length of a nested message. */
+const MESSAGE_OVERHEAD_BYTES = 4
 /**
  * This many names of the next members take priority over the metadata, because an operator learns from them who is
  * silent.
@@ -165,6 +168,16 @@ export function encodeReport(
     return room >= 0
   })
   surveyed.members = fitting(place?.next.slice(0, NAMES_BEFORE_META))
+  const takeRoom = ({ length }: Uint8Array): boolean => {
+    const fits = MESSAGE_OVERHEAD_BYTES + length <= room
+    if (fits) room -= MESSAGE_OVERHEAD_BYTES + length
+    return fits
+  }
+  const sequencer = report.slowSequencer && encodeSequencer(report.slowSequencer)
+  if (sequencer && takeRoom(tutti.ReportedSequencer.encode(sequencer).finish())) surveyed.slowSequencer = sequencer
+  surveyed.unread = report.unread
+    ?.map(encodeReader)
+    .filter(reader => takeRoom(tutti.ReportedReader.encode(reader).finish()))
   const needed = META_OVERHEAD_BYTES + metaBytes(report.meta)
   if (report.meta !== undefined && needed <= room) {
     surveyed.meta = encodeMeta(report.meta)
@@ -212,6 +225,7 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     ...seatsOf(surveyed),
     ...(surveyed.servers ? { servers: { expected: surveyed.servers, present: surveyed.serversPresent ?? 0 } } : {}),
     ...(lag && { laggards: (lag.ranks ?? []).map((rank, i) => ({ rank, ms: lag.ms?.[i] ?? 0 })) }),
+    ...decodeDelays(surveyed),
     ...(surveyed.health && decodeHealth(surveyed.health)),
     ...(changes.length > 0 && { changes }),
     counters,

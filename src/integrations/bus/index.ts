@@ -69,7 +69,8 @@ export type {
 interface BusEvents {
   /**
    * This member is in one group with the others again after a partition, an exclusion or a merge, and may have missed
-   * messages. Clear any cache that depends on them. Subscriptions receive the retained values again.
+   * messages. Clear any cache that depends on them. Subscriptions receive the retained values again. The event also
+   * comes when a hung subscription that has skipped messages is read again.
    */
   missed: []
 }
@@ -106,6 +107,7 @@ export class TopicBus<
     internals: () => this.#receiver!.channel.group.internals,
     queue: () => this.#receiver!.channel.events,
     onProgress: (subscription, hasRoom) => this.#receiver!.onProgress(subscription, hasRoom),
+    onResumed: subscription => this.#receiver!.onResumed(subscription),
     onClosed: subscription => {
       this.#subscriptions.delete(subscription)
       this.#routes.delete(subscription)

@@ -132,6 +132,11 @@ export class Receiver {
     if (hasRoom && this.#full.delete(subscription)) this.#regulate()
   }
 
+  onResumed(subscription: TopicSubscription): void {
+    this.#restart([subscription])
+    void this.#announceGap()
+  }
+
   onClosed(subscription: TopicSubscription): void {
     this.#starting.delete(subscription)
     if (this.#full.delete(subscription)) queueMicrotask(() => this.#regulate())

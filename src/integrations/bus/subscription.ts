@@ -2,7 +2,7 @@ import { inspect } from 'node:util'
 import type { Channel } from 'tutti'
 import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
 import { bound } from '../../base/async-scope.js'
-import { type Reader, traceBody } from '../../base/reader.js'
+import { onIteratorTaken, type Reader, traceBody } from '../../base/reader.js'
 import { Fifo } from '../../runtime/fifo.js'
 import { bytesOf, dataOf, type Publication, SubscriptionBacklog, UNREAD_BYTES_MAX } from './backlog.js'
 import { nextMoment } from './moments.js'
@@ -14,6 +14,15 @@ const DONE: Result = Object.freeze({ done: true, value: undefined })
 const HIGH_WATER_MARK = 1_000
 /** A reader that has used up the budget of every turn for this long does not keep up. One turn may be bad luck. */
 const LAG_MS = 50
+/** A reader that has taken nothing from a full subscription for this long is hung, and not merely slow. */
+const HUNG_MS = 1_000
+
+/**
+ * What a subscription does with new messages. It is 'open' unless it was hung when its member was excluded as slow.
+ * From then until its next read, it holds nobody up: it is 'draining' the messages from before the exclusion, is 'shut'
+ * at the gap, and is 'skipping' once a later message has come. So the gap is longer for this reader alone.
+ */
+type Intake = 'open' | 'draining' | 'shut' | 'skipping'
 
 /** What a subscription starts with, and continues with after a gap. */
 export interface RetainedStart {
@@ -27,14 +36,16 @@ export const NOTHING_RETAINED: RetainedStart = { found: [], has: () => true }
 
 /** The bus, as a subscription sees it. */
 export interface Feed {
-  internals(): Pick<Channel['group']['internals'], 'budget' | 'clock' | 'nextTurn'>
+  internals(): Pick<Channel['group']['internals'], 'backlogs' | 'budget' | 'clock' | 'nextTurn' | 'warn'>
   /** The channel's queue, in which the messages of all topics wait while any subscription is full. */
   queue(): Pick<Channel['events'], 'hasUnreadMessages' | 'unreadMessages'>
   /**
-   * Called when a full subscription has been read from.
+   * Called when a full subscription has been read from, or no longer holds the bus up.
    * @param hasRoom  whether it is no longer full
    */
   onProgress(subscription: TopicSubscription, hasRoom: boolean): void
+  /** The subscription has skipped messages, and takes them again. */
+  onResumed(subscription: TopicSubscription): void
   onClosed(subscription: TopicSubscription): void
   onMalformed(): void
 }
@@ -44,6 +55,7 @@ export interface Feed {
  * since. The retained values share their memory with the state, so they do not count towards `highWaterMark`.
  */
 export class TopicSubscription implements Subscription, Reader {
+  readonly kind = 'subscription'
   readonly pattern: string
   readonly isCallback: boolean
   dropped = 0
@@ -81,6 +93,9 @@ export class TopicSubscription implements Subscription, Reader {
   #askedAt = 0
   #isIterated = false
   #isFull = false
+  /** When it became full, or was last read while it was full. */
+  #stuckSinceMs = 0
+  #intake: Intake = 'open'
   #isEnded = false
   /** The error with which the next call of `next` rejects. */
   #error: unknown
@@ -128,8 +143,16 @@ export class TopicSubscription implements Subscription, Reader {
 
   /** Includes the messages in the channel's queue, although they may have other topics. */
   get unread(): number {
-    const retained = Math.max(0, (this.#retained?.found.length ?? 0) - this.#retainedRead)
-    return this.#earlier.size + retained + this.#backlog.size + this.#feed.queue().unreadMessages
+    return this.#buffered() + this.#feed.queue().unreadMessages
+  }
+
+  get backlog(): number {
+    return this.#isFull ? this.unread : this.#buffered()
+  }
+
+  /** False for single calls of `next`, which no other may follow. */
+  get isBusy(): boolean {
+    return this.#isIterated && this.isLoopBusy
   }
 
   get progress(): number {
@@ -147,6 +170,8 @@ export class TopicSubscription implements Subscription, Reader {
   }
 
   #next(): Promise<Result> {
+    if (this.#intake !== 'open') this.#reopen()
+    if (this.#isFull) this.#stuckSinceMs = this.#feed.internals().clock.now()
     // A loop that always finds a message would never let the event loop run.
     if (!this.#isResting && !this.#isEnded && this.#hasUnread() && this.#feed.internals().budget.spend())
       void this.#rest()
@@ -180,6 +205,7 @@ export class TopicSubscription implements Subscription, Reader {
 
   [Symbol.asyncIterator](): this {
     this.#isIterated = true
+    onIteratorTaken(this, () => Math.max(this.tookAt, this.#askedAt))
     return this
   }
 
@@ -192,15 +218,28 @@ export class TopicSubscription implements Subscription, Reader {
    * that only while its reader keeps up, because the messages of a turn arrive all at once, before any reader can run.
    */
   push(publication: Publication): boolean {
+    if (this.#intake === 'shut' || this.#intake === 'skipping') return this.#skip()
+    const hadUnread = this.#backlog.size > 0 || this.#hasUnread()
     this.dropped += this.#backlog.push(publication)
     this.#beganAt = 0
     const ahead = this.#ahead
     if (ahead !== undefined) ahead.bytesLeft -= bytesOf(publication)
     if (this.#readers.size > 0) this.#serve()
-    if (this.#isFull || this.#load() < this.#highWaterMark) return false
+    if (!hadUnread && this.#backlog.size > 0) this.#feed.internals().backlogs.onBehind(this)
+    if (this.#isFull || this.#load() < this.#highWaterMark || this.#intake === 'draining') return false
     if (ahead !== undefined && this.#load() < ahead.load && ahead.bytesLeft > 0) return false
     this.#isFull = this.slowsPublishers || this.#catchUps > this.#laggedAt
+    if (this.#isFull) this.#stuckSinceMs = this.#feed.internals().clock.now()
     return this.#isFull
+  }
+
+  /** A reader that merely lags loses nothing but the messages that are published while its member is out. */
+  onExcludedAsSlow(): void {
+    if (!this.#isFull || !this.slowsPublishers || this.isAwaited) return
+    if (this.#feed.internals().clock.now() - this.#stuckSinceMs < HUNG_MS) return
+    this.#intake = 'draining'
+    this.#isFull = false
+    this.#feed.onProgress(this, true)
   }
 
   /** Makes the bus stop waiting for the reader, unless that catches up in the first turn in which it may run. */
@@ -227,6 +266,7 @@ export class TopicSubscription implements Subscription, Reader {
    * Holds back later messages until `retain` is called. Its values replace any retained values that are still unread.
    */
   awaitRetained(): void {
+    if (this.#intake === 'draining') this.#intake = 'shut'
     if (this.#earlier.size === 0) [this.#earlier, this.#backlog] = [this.#backlog, this.#earlier]
     while (this.#backlog.size > 0) this.dropped += this.#earlier.push(this.#backlog.shift()!)
     this.#hasGap = this.#missed !== undefined
@@ -235,9 +275,11 @@ export class TopicSubscription implements Subscription, Reader {
   }
 
   retain(start: RetainedStart): void {
+    const hadUnread = this.#hasUnread()
     this.#retained = start
     this.#retainedRead = 0
     this.#serve()
+    if (!hadUnread && this.#hasUnread()) this.#feed.internals().backlogs.onBehind(this)
     this.#reportProgress()
   }
 
@@ -261,6 +303,26 @@ export class TopicSubscription implements Subscription, Reader {
     if (reader === undefined) this.#error = error
     else reader.reject(error)
     this.close()
+  }
+
+  #skip(): false {
+    this.dropped++
+    if (this.#intake === 'skipping') return false
+    this.#intake = 'skipping'
+    const problem = `${this.subject} is full and is not being read, so it skips messages until its next read`
+    this.#feed.internals().warn('TUTTI_MESSAGES_DROPPED', `${problem}. Find out what its reader awaits, or close it`)
+    return false
+  }
+
+  #reopen(): void {
+    const hasSkipped = this.#intake === 'skipping'
+    this.#intake = 'open'
+    if (hasSkipped && !this.#isEnded) this.#feed.onResumed(this)
+  }
+
+  #buffered(): number {
+    const retained = Math.max(0, (this.#retained?.found.length ?? 0) - this.#retainedRead)
+    return this.#earlier.size + retained + this.#backlog.size
   }
 
   /** Not a getter: on Node.js 20, a private one calls into V8's runtime. */

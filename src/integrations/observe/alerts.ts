@@ -1,5 +1,6 @@
 import type { MemberReport } from 'tutti'
 import { hasQuorum, seatsIn } from '../../base/reports.js'
+import { adviceOn } from '../../base/slow-sequencer.js'
 
 /** Something that a group lacks, whether or not anybody waits for it. */
 export interface Alert {
@@ -12,6 +13,8 @@ export interface Alert {
     | 'excluded'
     | 'memory-high'
     | 'memory-full'
+    | 'reader-behind'
+    | 'slow-sequencer'
   /** Names of the members that it is about. Empty if it is about the whole group. */
   readonly members: readonly string[]
   /** The reason as a sentence. */
@@ -22,6 +25,7 @@ export interface Alert {
 /** How long an excluded member is missed. Without a seat, nothing tells whether it should return. */
 const MISSED_MS = 60_000
 const NAMES_MAX = 8
+const READERS_MAX = 5
 const CHECK = 'Check the process, the host and its link.'
 
 /**
@@ -36,7 +40,7 @@ export function alertsOf(reports: readonly MemberReport[], expected: readonly st
     return about('no-answer', silent, names => `No member answers any more. Last seen: ${names}.`, remedy)
   }
   // The health of a Byzantine group already tells who is down.
-  if (reports.some(({ health }) => health)) return []
+  if (reports.some(({ health }) => health)) return readersBehind(reports)
   const seats = seatsIn(reports)
   const absent = seats.filter(({ state, isFormer }) => state === 'absent' && !isFormer).map(({ name }) => name)
   const excluded = recentlyExcluded(reports, new Set([...answering, ...expected, ...absent]))
@@ -49,6 +53,8 @@ export function alertsOf(reports: readonly MemberReport[], expected: readonly st
     ...missingServers(reports, absent.length),
     ...about('excluded', excluded, names => `Excluded in the last minute, and not back: ${names}.`, CHECK),
     ...lackOfMemory(reports),
+    ...slowSequencer(reports),
+    ...readersBehind(reports),
   ]
 }
 
@@ -68,6 +74,25 @@ function lackOfMemory(reports: readonly MemberReport[]): Alert[] {
     ...about('memory-full', at('full'), fullText, remedy),
     ...about('memory-high', at('high'), names => `The memory of ${names} is filling up.`, remedy),
   ]
+}
+
+function slowSequencer(reports: readonly MemberReport[]): Alert[] {
+  const sequencer = reports.find(report => report.slowSequencer)?.slowSequencer
+  if (sequencer === undefined) return []
+  const { problem, remedy } = adviceOn(sequencer)
+  return about('slow-sequencer', [sequencer.name], name => `The sequencer ${name} ${problem}.`, `${remedy}.`)
+}
+
+/** One alert for each of the readers that have been behind the longest. */
+function readersBehind(reports: readonly MemberReport[]): Alert[] {
+  const readers = reports.flatMap(({ name, unread = [] }) => unread.map(reader => ({ name, ...reader })))
+  const longest = readers.sort((a, b) => b.behindMs - a.behindMs).slice(0, READERS_MAX)
+  return longest.map(({ name, subject, messages, behindMs }) => {
+    const count = `${messages.toLocaleString('en-US')} message${messages === 1 ? '' : 's'}`
+    const text = `${name} has ${count} of ${subject} unread, and has been behind for ${Math.round(behindMs / 1_000)} s.`
+    const remedy = 'Look there for a loop or a callback that is slow or waits for something.'
+    return { reason: 'reader-behind', members: [name], text, remedy }
+  })
 }
 
 function standstill(reports: readonly MemberReport[]): Alert[] {

@@ -1,4 +1,4 @@
-import type { DiskFault, Group, RequestStats, Sending, SendLimit, Stats } from 'tutti'
+import type { DiskFault, Group, RequestStats, Sending, SendLimit, Stats, UnreadStats } from 'tutti'
 
 /** A metric that can be read from any group, with one value for each set of labels. */
 export interface Metric {
@@ -128,6 +128,17 @@ function readLags(group: Group): Value[] {
   return seriesOf(group, namedLaggards, names, member => (lagsMs.get(member) ?? 0) / 1_000)
 }
 
+const READER_KINDS: readonly UnreadStats['kind'][] = ['subscription', 'loop', 'watcher']
+
+/** Subjects are no labels, because an application may subscribe to any number of patterns. */
+function readUnread(group: Group): Value[] {
+  const { unread } = group.stats()
+  return READER_KINDS.map(kind => {
+    const longest = unread.find(reader => reader.kind === kind)
+    return { labels: { reader: kind }, value: (longest?.behindMs ?? 0) / 1_000 }
+  })
+}
+
 /** The members that `tutti_absent_seat` has named. */
 const namedSeats = new WeakMap<Group, readonly string[]>()
 
@@ -210,6 +221,7 @@ export const METRICS: readonly Metric[] = [
     'How far a member is behind the sequencer, in a group that confirms by majority',
     readLags,
   ),
+  gauge('unread_seconds', 'max', "The longest time for which one of this member's readers has been behind", readUnread),
   gauge('disk_fault', 'max', "1 while the disk of this member's log has that fault", group =>
     stateSet('fault', DISK_FAULTS, group.stats().diskFault),
   ),

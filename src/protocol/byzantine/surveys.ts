@@ -9,6 +9,7 @@ import {
 import { ControlReader } from '../../wire/control-codec.js'
 import { groupTagFor, isOfOtherGroup } from '../../wire/group-name.js'
 import { CONTROL, kindOf, lengthOf, OK, stableOf, validateHeader } from '../../wire/header.js'
+import { reportedUnread } from '../../wire/reported-delays.js'
 import { PACKAGE_VERSION, reportedCounters } from '../../wire/survey.js'
 import type { EngineConfig } from '../contract/config.js'
 import { countDrop } from '../contract/counters.js'
@@ -85,6 +86,7 @@ export class ByzantineSurveys extends SurveyProtocol {
       waiting: blocker && { reason: blocker.reason, members: blocker.members },
       sending: this.#engine.sending(nowMs),
       standing: { hasQuorum: status.hasQuorum(nowMs), isWitness: false, history },
+      ...reportedUnread(this.#config.unread?.()),
       health,
       counters: reportedCounters(counters),
     }

@@ -8,6 +8,8 @@ export type Counters = Omit<
   | 'sealed'
   | 'slowReaders'
   | 'lagMs'
+  | 'unread'
+  | 'slowSequencer'
   | 'diskFault'
   | 'awaitedDisks'
   | 'health'

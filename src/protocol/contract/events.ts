@@ -1,5 +1,13 @@
 import type { TuttiError } from '../../base/errors.js'
-import type { Endpoint, ExclusionReason, FaultyEvent, Health, Member, MemberReport } from '../../base/types.js'
+import type {
+  Endpoint,
+  ExclusionReason,
+  FaultyEvent,
+  Health,
+  Member,
+  MemberReport,
+  SlowSequencer,
+} from '../../base/types.js'
 import type { LineageWarning } from '../membership/effects.js'
 
 export const BLOCK_REASONS = ['view-change', 'no-quorum', 'window', 'log', 'commit'] as const
@@ -48,6 +56,7 @@ export type EngineEvent =
   /** An operator has told this member to leave. */
   | { readonly type: 'removed' }
   | LineageWarning
+  | { readonly type: 'slow-sequencer'; readonly sequencer: SlowSequencer }
   /** The leader has changed. `leader` is undefined if there is none, as far as this member knows. */
   | { readonly type: 'leader'; readonly leader: Member | undefined }
   /** This member has lost the quorum, or has it again. */

@@ -17,7 +17,7 @@ type State =
   | 'isLogged'
 type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'onMoved' | 'resize' | 'onOverflow' | 'leave' | 'endTurn'
 
-type FailureDetection = 'onPortClosed' | 'onResumed' | 'probe'
+type FailureDetection = 'onPortClosed' | 'onResumed' | 'probe' | 'slowSequencer'
 type ViewChanges = 'handOverJoiners' | 'reform' | 'onStateReceived' | 'reviewVotes' | 'carriedOver' | 'formerMembers'
 type Streams = 'announceStored' | 'announceResponders' | 'lagsMs' | 'waitReasonOf' | 'unreadBytesAt' | 'slowTold'
 type Parking = 'parked' | 'park' | 'unpark'

@@ -1,4 +1,14 @@
-import type { DiskFault, MemberReport, MemoryUse, Sealing, Sending, Standing } from '../../base/types.js'
+import type {
+  DiskFault,
+  MemberReport,
+  MemoryUse,
+  Sealing,
+  Sending,
+  SlowSequencer,
+  Standing,
+  UnreadStats,
+} from '../../base/types.js'
+import { reportedUnread } from '../../wire/reported-delays.js'
 import { PACKAGE_VERSION, reportedCounters } from '../../wire/survey.js'
 import { type AgreedView, headcount, type Peer } from '../../wire/view-codec.js'
 import type { Counters } from '../contract/counters.js'
@@ -22,6 +32,8 @@ interface SurveyedEngine {
   readonly slowReaders: readonly string[]
   readonly diskFault: DiskFault | null
   readonly memoryUse: MemoryUse | undefined
+  readonly unread: readonly UnreadStats[] | undefined
+  readonly slowSequencer: SlowSequencer | null
   readonly standing: Standing
   readonly seats: Pick<MemberReport, 'seat' | 'seats'>
   sending(nowMs: number): Sending
@@ -48,7 +60,7 @@ export class Surveys extends SurveyProtocol {
   }
 
   report(nowMs: number): MemberReport {
-    const { self, counters, diskFault, memoryUse, view } = this.#engine
+    const { self, counters, diskFault, memoryUse, slowSequencer, view } = this.#engine
     const { name, incarnation, endpoint } = self
     const [place, waiting] = [this.#place(nowMs), this.#waiting(nowMs)]
     const { voter = false, meta } = (place && view?.members[place.rank]) ?? {}
@@ -72,6 +84,8 @@ export class Surveys extends SurveyProtocol {
       ...this.#engine.seats,
       ...(view?.servers !== undefined && { servers: { expected: view.servers, present: headcount(view) } }),
       ...(laggards && { laggards: laggards.sort((a, b) => b.ms - a.ms).slice(0, LAGGARDS_MAX) }),
+      ...reportedUnread(this.#engine.unread),
+      ...(slowSequencer && { slowSequencer }),
       ...(changes.length > 0 && { changes }),
       counters: reportedCounters(counters),
     }

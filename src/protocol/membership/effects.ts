@@ -1,4 +1,4 @@
-import type { Endpoint, Stats } from '../../base/types.js'
+import type { Endpoint, SlowSequencer, Stats } from '../../base/types.js'
 import type { ControlBody } from '../../wire/control-codec.js'
 import type { Profile } from '../../wire/profile.js'
 import type { Topology } from '../../wire/topology.js'
@@ -19,7 +19,7 @@ import type { StatePort } from './state-port.js'
 /** What a view change needs of the closing view's streams. */
 export interface ClosableStreams {
   readonly topology: Topology
-  readonly roundTrip: { readonly typicalMs: number }
+  readonly roundTrip: { readonly typicalMs: number; toMs(rank: number): number }
   readonly contacts: SignsOfLife & { readonly endpoints: readonly Endpoint[]; isMember(from: Endpoint): boolean }
   /** Index of the last total-order message that was delivered. */
   readonly index: number
@@ -90,6 +90,8 @@ export interface MembershipEffects {
   /** Reports a merge with another lineage. @param isOurs  this member's lineage is the one that continues */
   onMerged(lineage: string, isOurs: boolean): void
   warn(warning: LineageWarning): void
+  /** Called once for each sequencer that is found to be slow. */
+  onSlowSequencer(sequencer: SlowSequencer): void
   /** A minority has closed the view, so its safe messages in flight are not confirmed. */
   onUnconfirmed(): void
   /** Drops the current view. The member then looks for another one. @param isStale  see staleness.ts */

@@ -19,6 +19,7 @@ import { ViewAgreement } from './agreement/view-agreement.js'
 import type { ClosableStreams, MembershipEffects, MembershipOptions } from './effects.js'
 import { DiskReports } from './failure/disk-reports.js'
 import { FailureDetector, NEVER } from './failure/failure-detector.js'
+import type { SequencerMonitor } from './failure/sequencer-monitor.js'
 import { REPORT_MS_MAX, SuspicionReports } from './failure/suspicion-reports.js'
 import type { FormerLeases } from './leases/leadership.js'
 import { ViewLeases } from './leases/leases.js'
@@ -46,6 +47,7 @@ export interface InstalledViewOptions extends MembershipOptions {
   /** When this member promised or accepted its invitation. No member can have installed the view earlier. */
   readonly agreedAtMs: number
   readonly formerLeases: FormerLeases
+  readonly sequencerMonitor: SequencerMonitor
 }
 
 export interface InstalledViewEffects extends Pick<MembershipEffects, 'persistVote'> {
@@ -111,6 +113,7 @@ export class InstalledView {
     this.detector = new FailureDetector(rank, streams.topology, streams.contacts, nowMs, silenceMs, (other, fromMs) =>
       options.patienceMs(view.members[other].incarnation, fromMs),
     )
+    options.sequencerMonitor.onView(view, rank, this.detector, streams)
     const reachedAtMs = (other: number) => Math.max(streams.contacts.echoedAtMs[other], agreedAtMs)
     const voterContacts = { self: rank, voters, detector: this.detector, silenceMs, reachedAtMs }
     const state = {
@@ -159,7 +162,7 @@ export class InstalledView {
     )
     this.#changes = new RequestedChanges(view, joiners, options, nowMs)
     const others = [...view.members.keys()].filter(other => other !== rank)
-    this.#rollCall = new RollCall(others, this.detector, this.#probe)
+    this.#rollCall = new RollCall(others, view.failureTimeoutMs, this.detector, this.#probe)
     this.#profile = profile
     this.#changes.onProfile(rank, profile, nowMs)
     if (!this.isFollower) this.#changes.reviewVotes(nowMs)
@@ -477,7 +480,7 @@ export class InstalledView {
   }
 
   tick(nowMs: number): void {
-    this.#suspicions.tick(nowMs, this.#probe)
+    this.#detectFailures(nowMs)
     if (nowMs >= this.#wishes.atMs) this.#sendWish(nowMs)
     if (this.#announcements.pollSend(nowMs, this.streams.roundTrip.typicalMs)) this.#announce(nowMs)
     if (this.hasQuorum) this.quorumLoss.quorumAtMs = nowMs
@@ -497,11 +500,16 @@ export class InstalledView {
   probeSilent(nowMs: number): boolean {
     if (this.#isWaking || this.#rollCall.missing.length > 0) return false
     if (this.#suspicions.isDue(nowMs)) {
-      this.#suspicions.tick(nowMs, this.#probe)
+      this.#detectFailures(nowMs)
       if (!this.#suspicions.isSteady) return false
     }
     this.quorumLoss.quorumAtMs = nowMs
     return true
+  }
+
+  #detectFailures(nowMs: number): void {
+    this.#suspicions.tick(nowMs, this.#probe)
+    this.#options.sequencerMonitor.sample(nowMs)
   }
 
   #agree(nowMs: number): void {
@@ -599,9 +607,11 @@ export class InstalledView {
       return isCoordinator && agreement.awaitsExcluded(excluded) ? nowMs : agreement.takeoverAtMs
     }
     if (!isCoordinator) return Number.POSITIVE_INFINITY
-    if (excluded.size > 0) return nowMs
-    const dueAtMs = this.#changes.dueAtMs(nowMs)
-    const { latestMs } = this.#changes
+    // A voter may be the sequencer, and a slow member holds a sender up. So writes already wait for either.
+    if ([...excluded].some(rank => this.#voters.includes(rank) || this.#suspicions.isSlow(rank))) return nowMs
+    this.#rollCall.leaveOut(excluded, nowMs)
+    const dueAtMs = excluded.size > 0 ? nowMs : this.#changes.dueAtMs(nowMs)
+    const latestMs = Math.min(this.#changes.latestMs, this.#rollCall.excludeByMs)
     if (nowMs < dueAtMs || nowMs >= latestMs || this.#rollCall.pollAnswers(nowMs)) return dueAtMs
     return Math.min(this.#rollCall.deadlineMs, latestMs)
   }

@@ -33,6 +33,7 @@ import { LoneFounder } from './discovery/lone-founder.js'
 import type { ClosableStreams, MembershipEffects, MembershipOptions } from './effects.js'
 import { NEVER } from './failure/failure-detector.js'
 import { Pauses } from './failure/pauses.js'
+import { SequencerMonitor } from './failure/sequencer-monitor.js'
 import { InstalledView } from './installed-view.js'
 import { unknownLeases } from './leases/leadership.js'
 import { MoveAnnouncer } from './move-announcer.js'
@@ -60,6 +61,7 @@ interface Leaving {
  */
 export class Membership {
   readonly pauses: Pauses
+  readonly sequencerMonitor: SequencerMonitor
   readonly #options: MembershipOptions
   readonly #effects: MembershipEffects
   readonly #admission: Admission
@@ -78,6 +80,7 @@ export class Membership {
     this.#effects = effects
     this.#lineage = options.lineage
     this.pauses = new Pauses(nowMs)
+    this.sequencerMonitor = new SequencerMonitor(sequencer => effects.onSlowSequencer(sequencer))
     const send: MembershipEffects['send'] = (...frame) => effects.send(...frame)
     this.#beacons = new Beacons(send, options)
     this.#admission = new Admission(send, options)
@@ -456,8 +459,9 @@ export class Membership {
     const streams = this.#effects.install(view, index, departures)
     this.#options.restartDelay.onInstalled(view, streams.contacts.receivedAtMs, nowMs)
     const endpointOf = (rank: number) => streams.contacts.endpoints[rank]
+    const [{ sequencerMonitor }, joiners] = [this, this.#admission.invitations]
     const installed: InstalledView = new InstalledView(
-      { view, rank, streams, joiners: this.#admission.invitations, agreedAtMs, formerLeases, ...this.#options },
+      { view, rank, streams, joiners, agreedAtMs, formerLeases, sequencerMonitor, ...this.#options },
       {
         send: (to, body) => this.#effects.send(to === null ? null : endpointOf(to), view.tag, rank, body),
         probe: (to, nonce) => this.#effects.probe(endpointOf(to), view.tag, nonce),

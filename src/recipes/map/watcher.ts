@@ -1,5 +1,5 @@
 import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
-import { type Reader, traceBody } from '../../base/reader.js'
+import { onIteratorTaken, type Reader, traceBody } from '../../base/reader.js'
 import type { TurnBudget } from '../../runtime/turn-budget.js'
 import type { MapEntry } from '../../services/machines/map.js'
 import { readFormer, type ValueCache } from '../../services/memory/value-cache.js'
@@ -43,6 +43,7 @@ export interface KeyChange {
 interface WatcherHost {
   readonly clock: { now(): number }
   readonly budget: TurnBudget
+  readonly backlogs: { onBehind(reader: Reader): void }
   readonly memory: { readonly cache: ValueCache }
 }
 
@@ -60,13 +61,15 @@ const DONE = { done: true, value: undefined } as const
  * have.
  */
 export class Watcher<V> implements MapWatcher<V>, Reader {
-  readonly subject = "a map's watcher"
+  readonly kind = 'watcher'
+  readonly subject: string
   readonly isCallback = false
   /** The number of calls of `next`. */
   progress = 0
   tookLastAtMs = 0
   readonly #clock: WatcherHost['clock']
   readonly #budget: TurnBudget
+  readonly #backlogs: WatcherHost['backlogs']
   readonly #cache: ValueCache
   readonly #detach: () => void
   #first: Unread | undefined
@@ -83,7 +86,10 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
   #error: Error | undefined
 
   /** @param ended  called when it takes no further changes */
-  constructor({ clock, budget, memory }: WatcherHost, signal: AbortSignal | undefined, ended: () => void) {
+  constructor(subject: string, host: WatcherHost, signal: AbortSignal | undefined, ended: () => void) {
+    const { clock, budget, backlogs, memory } = host
+    this.subject = subject
+    this.#backlogs = backlogs
     this.#clock = clock
     this.#budget = budget
     this.#cache = memory.cache
@@ -100,6 +106,14 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
 
   get unread(): number {
     return this.#count
+  }
+
+  get backlog(): number {
+    return this.#count
+  }
+
+  get isBusy(): boolean {
+    return this.#isIterated && this.progress > 0 && this.#readers.length === 0
   }
 
   /** @param mayPause  the reader may have to wait for another turn before it gets this change */
@@ -161,6 +175,7 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
 
   [Symbol.asyncIterator](): this {
     this.#isIterated = true
+    onIteratorTaken(this, () => this.progress)
     return this
   }
 
@@ -180,7 +195,7 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
     else this.#last.after = unread
     this.#last = unread
     this.#latest.set(change.key, unread)
-    this.#count++
+    if (this.#count++ === 0) this.#backlogs.onBehind(this)
   }
 
   #remove(unread: Unread): void {

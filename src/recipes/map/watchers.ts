@@ -24,6 +24,7 @@ const OF_GROUP = new WeakMap<Group, Set<MapWatchers>>()
 /** The watchers of one map. Their events, beginnings and ends pass through one queue, which keeps them in order. */
 export class MapWatchers {
   readonly #group: Group
+  readonly #subject: string
   readonly #queue: SlicedQueue
   readonly #all = new Set<Receiver & Reader>()
   /** The watchers whose beginning the queue has reached. */
@@ -35,7 +36,9 @@ export class MapWatchers {
   #isClosed = false
   #failure: TuttiError | undefined
 
-  constructor(group: Group) {
+  /** @param name  of the map's replicated state */
+  constructor(group: Group, name: string) {
+    this.#subject = `a watcher of the ${name}`
     this.#group = group
     this.#queue = new SlicedQueue(group.internals.budget)
   }
@@ -51,7 +54,7 @@ export class MapWatchers {
     checkFlag('initial', initial)
     checkSignal(signal)
     throwIfAborted(signal)
-    const watcher = new Watcher<V>(this.#group.internals, signal, () => {
+    const watcher = new Watcher<V>(this.#subject, this.#group.internals, signal, () => {
       this.#all.delete(watcher)
       this.#index.delete(prefix, watcher)
       if (this.#all.size === 0) watchedMapsOf(this.#group).delete(this)

@@ -38,6 +38,8 @@ const counted = (): number[] => {
     diskFault,
     awaitedDisks,
     lagMs,
+    unread,
+    slowSequencer,
     health,
     requests,
     ...counters

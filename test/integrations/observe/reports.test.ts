@@ -33,3 +33,15 @@ test('a limit of a later release is none, and a rate that is no count spoils the
     expect([read({ bytesPerSecond: value }), read({ roundTripMs: value })]).toEqual([undefined, undefined])
   }
 })
+
+test('a report leaves out readers and findings that are malformed, or of a later release', () => {
+  const surveyor = new Surveyor(() => 7)
+  surveyor.request()
+  const sound = { subject: 'x', messages: 2, behindMs: 1_500 }
+  const unread = [{ ...sound, kind: 9 }, { ...sound, messages: Number.NaN }, { ...sound, behindMs: -1 }, sound]
+  const report = surveyor.read(
+    { nonce: 7, name: 'a', incarnation: new Uint8Array(8), unread, slowSequencer: { name: 'b', cause: 9 } },
+    { address: '127.0.0.1', port: 1 },
+  )
+  expect([report?.unread, report?.slowSequencer]).toEqual([[{ ...sound, kind: 'subscription' }], undefined])
+})

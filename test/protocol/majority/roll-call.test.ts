@@ -107,11 +107,44 @@ test('a leave ends well, however long the failure timeout is (M7)', { tags: 'slo
   expect(world.apps.z.errors).toEqual([])
 })
 
-test('an exclusion does not wait (M7)', { tags: 'slow' }, async () => {
+test.each([{}, { votersMax: 3 }])(
+  'the exclusion of a dead client during a stall stops nothing: %o (M7)',
+  { tags: 'slow' },
+  async options => {
+    const world = await Deployment.start(options)
+    await world.expectUndisturbed(() => {
+      world.crash('z', { isSilent: true })
+      world.at(world.nowMs + 2_500, () => world.pause('x', 2_000))
+      return world.sleep(6_000)
+    })
+    expect(namesIn(world.apps.b)).not.toContain('z')
+    expect(namesIn(world.apps.b)).toContain('x')
+  },
+)
+
+test('the exclusion of a client waits for two rounds at most (M7)', { tags: 'slow' }, async () => {
   const world = await Deployment.start()
   world.stallInTurn()
   world.crash('z')
-  expect(await world.timeOf(world.runUntil(() => !namesIn(world.apps.b).includes('z')))).toBeLessThan(1_500)
+  expect(await world.timeOf(world.runUntil(() => !namesIn(world.apps.b).includes('z')))).toBeLessThan(2_500)
+})
+
+test('the exclusion of a server does not wait (M7)', { tags: 'slow' }, async () => {
+  const world = await Deployment.start()
+  world.stallInTurn()
+  world.crash('a')
+  expect(await world.timeOf(world.runUntil(() => !namesIn(world.apps.b).includes('a')))).toBeLessThan(1_000)
+})
+
+test('a client that returns during the roll call stays, and nobody is awaited (M7)', { tags: 'slow' }, async () => {
+  const world = await Deployment.start()
+  const { id } = world.apps.b.group.view
+  await world.expectUndisturbed(() => {
+    world.pause('z', 3_600)
+    world.at(world.nowMs + 2_500, () => world.pause('x', 2_000))
+    return world.sleep(6_000)
+  })
+  expect(world.apps.b.group.view.id).toBe(id)
 })
 
 test('a server that the group needs for its writes does not wait (M7)', async () => {

@@ -32,6 +32,7 @@ import { seatMutants } from './seat-mutants.mjs'
 import { serveMutants } from './serve-mutants.mjs'
 import { shardMutants } from './shard-mutants.mjs'
 import { shortPathMutants } from './short-path-mutants.mjs'
+import { sickMutants } from './sick-mutants.mjs'
 import { silenceMutants } from './silence-mutants.mjs'
 import { sizeMutants } from './size-mutants.mjs'
 import { staleMutants } from './stale-mutants.mjs'
@@ -69,6 +70,7 @@ export const mutants = [
   ...topicMutants,
   ...rejoinMutants,
   ...delayMutants,
+  ...sickMutants,
   ...requestMutants,
   ...staleMutants,
   ...silenceMutants,

@@ -190,7 +190,7 @@ export class FailureDetector {
 
   /** The member has missed a heartbeat, or its host has refused a probe. */
   isUnresponsive(rank: number, nowMs: number): boolean {
-    return this.#refusals[rank] > 0 || nowMs - this.#silentFromMs(rank) >= PROBE_BY_ALL_MS
+    return this.#refusals[rank] > 0 || nowMs - this.silentFromMs(rank) >= PROBE_BY_ALL_MS
   }
 
   /** The member's host reports that its process is gone. */
@@ -298,7 +298,7 @@ export class FailureDetector {
   #check(rank: number, neighbour: number, nowMs: number, probe: (rank: number) => void): boolean {
     this.#updateGapEstimate(rank)
     const wasSuspected = this.#suspects.has(rank)
-    const silentFromMs = this.#silentFromMs(rank)
+    const silentFromMs = this.silentFromMs(rank)
     const untilMs =
       this.#patienceMs(rank, silentFromMs) +
       Math.min(
@@ -339,7 +339,8 @@ export class FailureDetector {
     this.#gapMs[rank] += (gapMs - this.#gapMs[rank]) / 8
   }
 
-  #silentFromMs(rank: number): number {
+  /** When the member's current silence began, as far as it counts. */
+  silentFromMs(rank: number): number {
     return Math.max(this.#signs.receivedAtMs[rank], this.#answeredAtMs[rank], this.#countedFromMs(rank))
   }
 
@@ -370,7 +371,7 @@ export class FailureDetector {
     const isSuspected = this.#suspects.has(rank)
     const isOneOfMany = this.#topology.isFollower(this.#self) && !this.#topology.isFollower(rank) && !isNeighbour
     const afterMs = isVerifying ? 0 : isNeighbour ? NEIGHBOUR_MS : isOneOfMany ? PROBE_CORE_MS : PROBE_BY_ALL_MS
-    const dueMs = Math.max(this.#silentFromMs(rank) + afterMs, this.#probeAtMs[rank])
+    const dueMs = Math.max(this.silentFromMs(rank) + afterMs, this.#probeAtMs[rank])
     if (silenceMs < afterMs || nowMs < this.#probeAtMs[rank]) {
       this.deadlineMs = Math.min(this.deadlineMs, dueMs)
       return

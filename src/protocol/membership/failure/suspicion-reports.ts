@@ -104,6 +104,11 @@ export class SuspicionReports {
     return this.#suspicions.excludable(nowMs)
   }
 
+  /** Whether a sender has reported that it waits for the member, or an operator has removed it. */
+  isSlow(rank: number): boolean {
+    return this.#suspicions.isSlow(rank)
+  }
+
   /** Ranks of the members that suspect this one, or that it suspects. */
   brokenLinks(nowMs: number): number[] {
     const accusers = [...this.#accusedAtMs].flatMap(([rank, atMs]) => (nowMs - atMs <= VALID_MS ? rank : []))

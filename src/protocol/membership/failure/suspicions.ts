@@ -56,6 +56,10 @@ export class Suspicions {
     for (const rank of ranks) if (rank < this.#size) this.#slowUntilMs.set(rank, nowMs + VALID_MS)
   }
 
+  isSlow(rank: number): boolean {
+    return this.#slowUntilMs.has(rank)
+  }
+
   /** No member suspects another one, which is the usual state. */
   get isSteady(): boolean {
     return this.#since.size === 0 && this.#slowUntilMs.size === 0
@@ -108,9 +112,8 @@ export class Suspicions {
       }
     }
     for (const rank of this.#disconnected(nowMs)) if (rank !== this.#self) excluded.add(rank)
-    const isSlow = (rank: number) => this.#slowUntilMs.has(rank)
     // If no quorum would remain, the group waits for them after all.
-    if (this.#electorate.isQuorum(rank => !excluded.has(rank) && !isSlow(rank))) {
+    if (this.#electorate.isQuorum(rank => !excluded.has(rank) && !this.isSlow(rank))) {
       for (const rank of this.#slowUntilMs.keys()) excluded.add(rank)
     }
     return excluded
