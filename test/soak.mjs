@@ -24,6 +24,7 @@ const PARTS = {
     ),
   ),
   tests: () => ['node_modules/vitest/vitest.mjs', 'run'],
+  requests: () => ['test/services/requests/matrix/run.mjs'],
   real: () => ['test/system/real/run.mjs'],
   field: () => ['test/system/field/run.mjs'],
   'field:sealed': () => ['test/system/field/run.mjs', '--sealed'],

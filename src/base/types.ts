@@ -375,6 +375,10 @@ export interface RequestStats {
   waiting: number
   /** Requests that a handler or listener of this member has received, and has not answered yet. */
   running: number
+  /** Requests that wait at this member, because their responder has reached its `runningMax`. */
+  queued: number
+  /** Requests to this member that have ended. `given-up`: the caller had stopped waiting by then. */
+  handled: Record<'replied' | 'threw' | 'given-up', number>
 }
 
 /**

@@ -30,6 +30,8 @@ export const NAMES = {
   requests: 'bus.request',
   /** `reply`, changes with an id, and snapshots with shared references. */
   results: 'group.verifyStates',
+  /** The option of `bus.respond`, and the check of the counters of requests. */
+  runningMax: 'group.backlogs',
   shards: 'shards',
   /** Changes wait for the disks, and damaged logs heal. */
   storage: 'group.durability',

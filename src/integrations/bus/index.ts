@@ -238,7 +238,7 @@ export class TopicBus<
 
   /**
    * Answers requests to the topics that match a pattern. Each request goes to one of the members that respond to its
-   * topic. Handlers run concurrently. When this member leaves, it waits up to 5 s for them.
+   * topic. Handlers run concurrently, up to `runningMax`. When this member leaves, it waits up to 5 s for them.
    */
   respond<Pattern extends string>(
     pattern: Pattern,
@@ -249,7 +249,7 @@ export class TopicBus<
     checkPattern(pattern)
     checkRespondArguments(handler, options)
     this.#checkOpen()
-    const responder = new TopicResponder(pattern, handler as RequestHandler, options.signal, this.#lateFailures)
+    const responder = new TopicResponder(pattern, handler as RequestHandler, options, this.#lateFailures)
     const forget = (): void => void this.#responders.delete(responder)
     this.#responders.add(responder)
     responder.closed.then(forget, forget)

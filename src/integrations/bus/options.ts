@@ -11,7 +11,7 @@ const PUBLISH_OPTIONS = new Set(['retain', 'order', 'safe', 'queue', 'lost', 'si
 const CLEAR_OPTIONS = new Set(['queue', 'signal'])
 const SUBSCRIBE_OPTIONS = new Set(['highWaterMark', 'overflow', 'missed', 'signal', 'callback'])
 const REQUEST_OPTIONS = new Set(['timeoutMs', 'signal'])
-const RESPOND_OPTIONS = new Set(['signal'])
+const RESPOND_OPTIONS = new Set(['runningMax', 'signal'])
 const OVERFLOWS = ['wait', 'drop-oldest', 'latest']
 const ORDERS = ['total', 'causal', 'fifo'] as const
 
@@ -70,6 +70,7 @@ export function checkRequestOptions(options: RequestOptions): void {
 export function checkRespondArguments(handler: unknown, options: RespondOptions): void {
   if (typeof handler !== 'function') throw wrong('the handler of bus.respond', 'a function', handler)
   rejectUnknownOptions('bus.respond', options, RESPOND_OPTIONS)
+  checkLimit('runningMax', options.runningMax)
   checkSignal(options.signal)
 }
 

@@ -157,7 +157,10 @@ const byRequestKind = ({ requests }: Stats, read: (kind: RequestStats) => readon
     return read(kind).map(value => ({ ...value, labels: { ...labels, ...value.labels } }))
   })
 
-const requestGauge = (field: 'open' | 'waiting' | 'running', help: string): Metric =>
+const byOutcome = (counts: Readonly<Record<string, number>>): Value[] =>
+  Object.entries(counts).map(([outcome, value]) => ({ labels: { outcome }, value }))
+
+const requestGauge = (field: 'open' | 'waiting' | 'running' | 'queued', help: string): Metric =>
   gauge(`requests_${field}`, 'sum', help, group =>
     byRequestKind(group.stats(), kind => [{ labels: {}, value: kind[field] }]),
   )
@@ -255,9 +258,7 @@ export const METRICS: readonly Metric[] = [
     Object.entries(dropped).map(([cause, value]) => ({ labels: { cause }, value })),
   ),
   counter('requests', "This member's requests that have ended, by outcome", stats =>
-    byRequestKind(stats, ({ outcomes }) =>
-      Object.entries(outcomes).map(([outcome, value]) => ({ labels: { outcome }, value })),
-    ),
+    byRequestKind(stats, ({ outcomes }) => byOutcome(outcomes)),
   ),
   {
     name: REQUEST_DURATION,
@@ -268,6 +269,10 @@ export const METRICS: readonly Metric[] = [
   requestGauge('open', "This member's requests that have been sent, and have no answer yet"),
   requestGauge('waiting', "This member's requests that wait for a responder, or behind the limit of open requests"),
   requestGauge('running', 'Requests that a handler or listener of this member has not answered yet'),
+  requestGauge('queued', 'Requests that wait at this member, because their responder has reached its `runningMax`'),
+  counter('requests_handled', 'Requests to this member that have ended, by outcome', stats =>
+    byRequestKind(stats, ({ handled }) => byOutcome(handled)),
+  ),
 ]
 
 const escaped = (text: string): string => text.replace(/[\\"\n]/g, found => (found === '\n' ? '\\n' : `\\${found}`))

@@ -25,7 +25,7 @@ export class ChannelTarget extends RequestTarget {
 /** A call of `ask`: a request to one channel of one member. */
 export class Ask extends OutgoingRequest {
   readonly reply: Promise<Reply>
-  readonly route: RequestRoute
+  readonly #route: RequestRoute
   readonly #outgoing: OutgoingRequests
   #resolve!: (reply: Reply) => void
   #reject!: (error: TuttiError) => void
@@ -33,12 +33,16 @@ export class Ask extends OutgoingRequest {
 
   constructor(outgoing: OutgoingRequests, route: RequestRoute, frame: Uint8Array, calledAtMs: number) {
     super(frame, calledAtMs)
-    this.route = route
+    this.#route = route
     this.#outgoing = outgoing
     this.reply = new Promise((resolve, reject) => {
       this.#resolve = resolve
       this.#reject = reject
     })
+  }
+
+  findRoute(): RequestRoute {
+    return this.#route
   }
 
   get openMax(): number {
@@ -55,7 +59,7 @@ export class Ask extends OutgoingRequest {
 
   cancelOn(signal: AbortSignal): void {
     this.signal = signal
-    this.#detach = onAbort(signal, () => this.reject(askAborted(this.route.members[0], signal)))
+    this.#detach = onAbort(signal, () => this.reject(askAborted(this.#route.members[0], signal)))
   }
 
   onAnswer(kind: number, message: Message<'told'>): void {
@@ -68,7 +72,7 @@ export class Ask extends OutgoingRequest {
   }
 
   onRefused(): void {
-    this.reject(noListener(this.route.members[0]))
+    this.reject(noListener(this.#route.members[0]))
   }
 
   onUndelivered(error: TuttiError): void {
@@ -80,8 +84,8 @@ export class Ask extends OutgoingRequest {
     this.#end(error)
   }
 
-  waiting(waitedMs: number): Waiting | undefined {
-    return this.behindLimit('ask', waitedMs, 'wait for requests in turn')
+  waiting(route: RequestRoute, waitedMs: number): Waiting | undefined {
+    return this.behindLimit('ask', route, waitedMs, 'wait for requests in turn')
   }
 
   #end(error: TuttiError | undefined): void {

@@ -8,7 +8,10 @@ import type { RequestTarget } from './target.js'
 
 const POLL_MS = 500
 
-type Send = (request: OutgoingRequest, target: RequestTarget) => void
+/** How many wasted requests are no sign of overload, given the limit of open ones. */
+const toleratedWaste = (openMax: number): number => 4 + openMax / 32
+
+type Send = (request: OutgoingRequest, route: RequestRoute, target: RequestTarget) => void
 
 const byPosition = (a: OutgoingRequest, b: OutgoingRequest): number => a.position - b.position
 
@@ -33,13 +36,13 @@ export class Backlog {
 
   /** All requests that wait, in the order of the calls. */
   get requests(): OutgoingRequest[] {
-    const queued = this.#allQueues.flatMap(queue => queue.before(Number.POSITIVE_INFINITY))
+    const queued = this.#allQueues.flatMap(queue => queue.listWhile())
     return [...this.#returned, ...queued].sort(byPosition)
   }
 
   /** The requests that wait on that route. */
   on(route: RequestRoute): OutgoingRequest[] {
-    return this.#queuesOn(route).flatMap(queue => queue.before(Number.POSITIVE_INFINITY))
+    return this.#queuesOn(route).flatMap(queue => queue.listWhile())
   }
 
   submit(request: OutgoingRequest): void {
@@ -69,14 +72,24 @@ export class Backlog {
     this.#context.driver.schedule(0, this.#reroute)
   }
 
-  /** A request of that run has left the target. It can free several places, because a success cancels the failures. */
+  /** A request of that run has left the target. It can free several places, because a reply lowers the penalty. */
   onRoom(target: RequestTarget, run: ListenerRun | undefined): void {
     while (this.#queues.size > 0 && this.#refill(target, run));
   }
 
-  /** A request is about to end, because its time is up. */
-  onTimeout(request: OutgoingRequest): void {
-    if (request.queuedAtMs !== undefined) this.#queues.get(request.route)?.get(request.run)?.onOverload()
+  /** A request was sent to that target, and then given up. */
+  onWasted(request: OutgoingRequest, target: RequestTarget): void {
+    const { signal, calledAtMs } = request
+    // One signal that cancels a whole job counts once.
+    if (signal?.aborted) {
+      if (signal === target.wastedBy?.deref()) return
+      target.wastedBy = new WeakRef(signal)
+    }
+    if (!target.waste.onWasted(toleratedWaste(request.openMax))) return
+    const queue = this.#queues.get(request.findRoute())?.get(request.run)
+    const lastedMs = this.#context.clock.now() - calledAtMs
+    // The newest request of a burst has no more time left than the oldest, so a burst keeps its order.
+    if (queue !== undefined && queue.newest!.calledAtMs > calledAtMs + lastedMs / 2) queue.onOverload(lastedMs)
   }
 
   get #allQueues(): RequestQueue[] {
@@ -92,17 +105,19 @@ export class Backlog {
     this.#areRoutesStale = false
     const { requests } = this
     // An overload outlasts the change, or a new responder would get the requests that are about to time out.
-    const wereOverloaded = requests.map(({ place }) => place?.is === 'queued' && place.queue.isOverloaded)
+    const patiencesMs = requests.map(({ place }) => (place?.is === 'queued' ? place.queue.patienceMs : undefined))
     for (const request of requests) this.remove(request)
     for (const [i, request] of requests.entries()) {
-      if (wereOverloaded[i]) this.#enqueue(request, request.route).onOverload()
-      else this.#route(request)
+      const patienceMs = patiencesMs[i]
+      if (patienceMs === undefined) this.#route(request)
+      else this.#enqueue(request, request.findRoute()).onOverload(patienceMs)
     }
     this.#sendAllThatFit()
   }
 
   #route(request: OutgoingRequest): void {
-    const { route, run } = request
+    const { run } = request
+    const route = request.findRoute()
     const isBehindOthers = this.#queues.size > 0 && this.#queues.get(route)?.has(run)
     const target = isBehindOthers ? undefined : route.pick(run, request.openMax, this.#context.clock)
     if (target === undefined) this.#enqueue(request, route)
@@ -145,7 +160,9 @@ export class Backlog {
   }
 
   /** Returns false if the queue is empty, or no target has room. */
-  #sendNext({ next: request, route, run }: RequestQueue): boolean {
+  #sendNext(queue: RequestQueue): boolean {
+    const { route, run } = queue
+    const request = queue.chooseNext(this.#context.clock)
     if (request === undefined || this.#areRoutesStale) return false
     const target = route.pick(run, request.openMax, this.#context.clock)
     if (target === undefined) return false
@@ -163,27 +180,27 @@ export class Backlog {
     if (this.#queues.size > 0 && route.targets.length === 1) {
       const earlier: OutgoingRequest[][] = []
       for (const queue of this.#queues.get(route)?.values() ?? [])
-        if (!queue.isOverloaded && queue.oldest!.position < request.position)
+        if (queue.patienceMs === undefined && queue.oldest!.position < request.position)
           earlier.push(queue.before(request.position))
-      if (earlier.length > 0) this.#sendAll(earlier.flat().sort(byPosition), target)
+      if (earlier.length > 0) this.#sendAll(earlier.flat().sort(byPosition), route, target)
     }
-    this.#send(request, target)
+    this.#send(request, route, target)
   }
 
-  #sendAll(requests: readonly OutgoingRequest[], target: RequestTarget): void {
+  #sendAll(requests: readonly OutgoingRequest[], route: RequestRoute, target: RequestTarget): void {
     for (const request of requests) {
       this.remove(request)
-      this.#send(request, target)
+      this.#send(request, route, target)
     }
   }
 
-  /** Time alone can free places, because failures stop counting. */
+  /** Time alone can free places, because penalties fade. */
   readonly #poll = (): void => {
     const { clock, driver, reporter } = this.#context
     this.#sendAllThatFit()
     for (const queue of this.#allQueues) {
       const first = queue.isReported ? undefined : queue.oldest
-      const waiting = first?.waiting(clock.now() - first.queuedAtMs!)
+      const waiting = first?.waiting(queue.route, clock.now() - first.queuedAtMs!)
       if (waiting === undefined) continue
       queue.isReported = true
       reporter.onWaiting(waiting)

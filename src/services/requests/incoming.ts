@@ -16,11 +16,15 @@ import { IN_ORDER } from '../../runtime/traffic.js'
 import type { ListenerRun } from './limit.js'
 import { FAILED, frameOf, NO_LISTENER, REASON_CHARACTERS_MAX, REPLY, writeHeader } from './messages.js'
 import type { RequestEnding } from './request.js'
-import type { RequestTally } from './tally.js'
+import type { RequestTallies, RequestTally } from './tally.js'
 
 const runs = new OnDemandStorage<ListenerRun>()
 
 export const currentRun = (): ListenerRun | undefined => runs.current
+
+interface UnansweredAsks {
+  count: number
+}
 
 /** A member that sends requests to this one. */
 export class RemoteCaller {
@@ -30,8 +34,10 @@ export class RemoteCaller {
   held = 0
   /** Those of them that are tracked. */
   readonly #tracked = new Set<ListenerRun>()
-  /** By number: the requests whose handlers have not answered at once, and for which it still waits. */
+  /** By number: its requests to responders that were not answered at once, and for which it still waits. */
   readonly awaited = new Map<number, IncomingRequest>()
+  /** Its calls of `ask` that a listener has yet to answer. `close` ends them all, and replaces this object. */
+  asks: UnansweredAsks = { count: 0 }
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
   readonly #incarnation: string
@@ -63,7 +69,10 @@ export class RemoteCaller {
   }
 
   /** One of the two members is out of the group, so no answer will reach the caller. */
-  close(): void {
+  close(tallies: RequestTallies): void {
+    // A listener may forget such a request, whereas the end of a handler is seen.
+    if (this.asks.count > 0) tallies.ofAsk.running -= this.asks.count
+    this.asks = { count: 0 }
     for (const request of this.awaited.values()) request.onGivenUp()
     // Listeners that never answer must not keep the storage enabled.
     for (const _ of this.#tracked) runs.end(this.#context.driver)
@@ -77,10 +86,14 @@ export class IncomingRequest implements RequestEnding {
   readonly from: Member
   readonly #caller: RemoteCaller
   readonly #id: number
+  /** Called if the caller gives up. */
+  onAbandoned: (() => void) | undefined
   /** Undefined unless its listener is tracked. It is not this object, because a timer of the listener keeps it. */
   readonly #run: ListenerRun | undefined
   /** Set when the handler begins. */
   #tally: RequestTally | undefined
+  /** For `ask`: where it counts at its caller. */
+  #asks: UnansweredAsks | undefined
   #state: 'new' | 'awaited' | 'given up' = 'new'
   #controller: AbortController | undefined
 
@@ -122,7 +135,14 @@ export class IncomingRequest implements RequestEnding {
     return this.#run === undefined ? listener() : this.#caller.track(this.#run, listener)
   }
 
-  /** The handler answers later. Until then, the caller may give up. */
+  /** Like `handle`, for the listeners of `ask`. */
+  emit<T>(tally: RequestTally, listeners: () => T): T {
+    this.#asks = this.#caller.asks
+    this.#asks.count++
+    return this.handle(tally, listeners)
+  }
+
+  /** The answer comes later. Until then, the caller may give up. */
   defer(): void {
     this.#state = 'awaited'
     this.#caller.awaited.set(this.#id, this)
@@ -131,6 +151,7 @@ export class IncomingRequest implements RequestEnding {
   onGivenUp(): void {
     this.#state = 'given up'
     this.#caller.awaited.delete(this.#id)
+    this.onAbandoned?.()
     // The signal's listeners must not run in the middle of a view change.
     if (this.#controller !== undefined) queueMicrotask(() => this.#abort())
   }
@@ -140,7 +161,15 @@ export class IncomingRequest implements RequestEnding {
     writeHeader(frame, kind, this.#id, 0)
     this.#caller.answer(frame, this.#run)
     if (this.#state === 'awaited') this.#caller.awaited.delete(this.#id)
-    if (this.#tally !== undefined) this.#tally.running--
+    if (this.#tally !== undefined) this.#count(this.#tally, kind)
+  }
+
+  #count(tally: RequestTally, kind: number): void {
+    const hasLostCaller = this.#asks !== undefined && this.#asks !== this.#caller.asks
+    if (this.#asks !== undefined) this.#asks.count--
+    if (!hasLostCaller) tally.running--
+    if (kind === NO_LISTENER) return
+    tally.handled[hasLostCaller || this.isGivenUp ? 'given-up' : kind === REPLY ? 'replied' : 'threw']++
   }
 
   refuse(): void {

@@ -15,11 +15,12 @@ export type Place =
   | {
       readonly is: 'queued'
       readonly tally: RequestTally
-      readonly queue: { readonly isOverloaded?: boolean; delete(request: OutgoingRequest): void }
+      readonly queue: { readonly patienceMs?: number | undefined; delete(request: OutgoingRequest): void }
     }
   | {
       readonly is: 'sent'
       readonly tally: RequestTally
+      readonly route: RequestRoute
       readonly target: RequestTarget
       readonly id: number
       /** 'held' until the direct stream has accepted the message. 'given up' if the caller did so meanwhile. */
@@ -58,8 +59,12 @@ export abstract class OutgoingRequest implements OpenRequest, AwaitedCall {
     return this.place?.is === 'sent' ? this.place.target : undefined
   }
 
-  /** The targets that can take the request now. */
-  abstract get route(): RequestRoute
+  get rivals(): readonly RequestTarget[] {
+    return this.place?.is === 'sent' ? this.place.route.targets : []
+  }
+
+  /** Returns the targets that can take the request now. It may ask other members for their responders. */
+  abstract findRoute(): RequestRoute
 
   /** The request waits while this many are open at each target. */
   abstract get openMax(): number
@@ -78,18 +83,23 @@ export abstract class OutgoingRequest implements OpenRequest, AwaitedCall {
 
   abstract reject(error: TuttiError): void
 
-  /** What to report after the request has been queued for so long. */
-  abstract waiting(waitedMs: number): Waiting | undefined
+  /** What to report after the request has been queued on that route for so long. */
+  abstract waiting(route: RequestRoute, waitedMs: number): Waiting | undefined
 
   awaits(incarnation: string): boolean {
     if (this.target !== undefined) return this.target.callee.member.incarnation === incarnation
-    return this.route.targets.some(({ callee }) => callee.member.incarnation === incarnation)
+    return this.findRoute().targets.some(({ callee }) => callee.member.incarnation === incarnation)
   }
 
   /** @param advice  what to do if the replies are not slow */
-  protected behindLimit(call: Waiting['call'], waitedMs: number, advice: string): Waiting | undefined {
+  protected behindLimit(
+    call: Waiting['call'],
+    route: RequestRoute,
+    waitedMs: number,
+    advice: string,
+  ): Waiting | undefined {
     if (waitedMs < REPORT_AFTER_MS) return undefined
-    const members = this.route.members.map(({ name }) => name)
+    const members = route.members.map(({ name }) => name)
     const remedy =
       `${this.openMax} earlier requests to ${members.length > 1 ? 'each of ' : ''}${listed(members)} have no ` +
       `reply yet, and further ones wait for them. Check whether the replies are slow, or ${advice}`

@@ -7,7 +7,7 @@ import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { IN_ORDER, REQUEST } from '../../runtime/traffic.js'
 import { hasFeature, REQUEST_CANCELS } from '../../wire/features.js'
 import { Backlog } from './backlog.js'
-import { CANCEL, FAILED, frameOf, REPLY, writeHeader } from './messages.js'
+import { CANCEL, FAILED, frameOf, NO_LISTENER, writeHeader } from './messages.js'
 import type { OutgoingRequest, Place } from './outgoing-request.js'
 import type { RequestRoute } from './route.js'
 import { Callee, type RequestTarget } from './target.js'
@@ -27,7 +27,7 @@ export class OutgoingRequests {
   #lastId = 0
 
   constructor(channel: ServiceChannel, context: MemberContext) {
-    this.backlog = new Backlog(context, (request, target) => this.#send(request, target))
+    this.backlog = new Backlog(context, (request, route, target) => this.#send(request, route, target))
     this.#channel = channel
     this.#context = context
   }
@@ -61,9 +61,10 @@ export class OutgoingRequests {
   }
 
   /** A request is about to end without an answer, although its handler may be running. */
-  giveUp({ place }: OutgoingRequest): void {
+  giveUp(request: OutgoingRequest): void {
+    const { place } = request
     if (place?.is !== 'sent') return
-    if (place.stage === 'under way') this.#cancel(place)
+    if (place.stage === 'under way') this.#cancel(request, place)
     else place.stage = 'given up'
   }
 
@@ -78,12 +79,13 @@ export class OutgoingRequests {
   /** A request has been answered. */
   onAnswer(kind: number, id: number, message: Message<'told'>): void {
     const callee = this.#callees.get(message.from.incarnation)
-    if (callee === undefined) return
-    const request = callee.open.get(id)
-    if (request === undefined) return this.#onLateAnswer(kind, id, callee)
+    const request = callee?.open.get(id)
+    if (request === undefined) return callee?.forgetGivenUp(id)
     const target = request.target!
-    if (kind === REPLY) target.onSuccess()
-    else if (kind === FAILED) target.onFailure(this.#context.clock.now())
+    if (kind !== NO_LISTENER) {
+      target.penalty.onOutcome(kind === FAILED ? 'threw' : 'replied', request.rivals, this.#context.clock)
+      target.waste.onUseful()
+    }
     request.onAnswer(kind, message, target)
   }
 
@@ -115,20 +117,17 @@ export class OutgoingRequests {
     this.backlog.onRoom(place.target, request.run)
   }
 
-  #onLateAnswer(kind: number, id: number, callee: Callee): void {
-    const target = callee.targetOfGivenUp(id)
-    if (kind === FAILED) return target?.onLateFailure(id)
-    if (kind === REPLY) target?.onSuccess()
-    callee.forgetGivenUp(id)
-  }
-
-  #cancel({ target, id }: Sent): void {
+  #cancel(request: OutgoingRequest, { route, target, id }: Sent): void {
     const { callee } = target
     const { incarnation } = callee.member
     const { clock, latestView: view, onSendError } = this.#context
     // A callee that was dropped learns it from the view.
     if (this.#callees.get(incarnation) !== callee) return
-    callee.onGivenUp(id, target, clock.now())
+    const { signal } = request
+    const hasTimedOut = !signal?.aborted || signal.reason?.name === 'TimeoutError'
+    callee.onGivenUp(id, target, hasTimedOut, clock.now())
+    target.penalty.onOutcome('given up', route.targets, clock)
+    this.backlog.onWasted(request, target)
     if (view === null || !hasFeature(view, REQUEST_CANCELS)) return
     // The features of the engine's view say nothing about a member that is only in the application's view.
     if (!view.members.some(member => member.incarnation === incarnation)) return
@@ -137,10 +136,10 @@ export class OutgoingRequests {
     this.#channel.tell(incarnation, frame, IN_ORDER).catch(onSendError)
   }
 
-  #send(request: OutgoingRequest, target: RequestTarget): void {
+  #send(request: OutgoingRequest, route: RequestRoute, target: RequestTarget): void {
     const { callee, kind, address, tally } = target
     this.#lastId = (this.#lastId + 1) >>> 0
-    const place: Sent = { is: 'sent', tally, target, id: this.#lastId, stage: 'held', withdrawal: undefined }
+    const place: Sent = { is: 'sent', tally, route, target, id: this.#lastId, stage: 'held', withdrawal: undefined }
     request.place = place
     callee.open.set(place.id, request)
     target.count(request.run, 1)
@@ -166,7 +165,7 @@ export class OutgoingRequests {
       await tell(place.withdrawal.signal)
       place.withdrawal = undefined
       // A message cannot be withdrawn once a part of it has been sent.
-      if (place.stage === 'given up') this.#cancel(place)
+      if (place.stage === 'given up') this.#cancel(request, place)
       place.stage = 'under way'
     } catch (error) {
       if (request.place === place) request.onUndelivered(error as TuttiError, place.target)

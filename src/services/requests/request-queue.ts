@@ -1,68 +1,55 @@
 import type { ListenerRun } from './limit.js'
+import { LinkedList } from './linked-list.js'
 import type { OutgoingRequest } from './outgoing-request.js'
 import type { RequestRoute } from './route.js'
 
+/** Shares of the callers' patience. The oldest request is passed over once it has waited for the first. */
+const PASSED_AFTER = 0.25
+/** Callers that await each reply never let the queue run empty. So an overload also ends if a request outlasts this. */
+const OUTLASTED_AFTER = 3
+
 /** The requests that wait until a target of their route has room, in the order of the calls. */
-export class RequestQueue {
+export class RequestQueue extends LinkedList<OutgoingRequest> {
   readonly route: RequestRoute
   readonly run: ListenerRun | undefined
   /** The application has been told that these requests wait. */
   isReported = false
-  #isOverloaded = false
-  /** The ends of a doubly linked list. */
-  #oldest: OutgoingRequest | undefined
-  #newest: OutgoingRequest | undefined
+  /** During an overload: the time after which the callers give up. */
+  patienceMs: number | undefined
   readonly #onEmpty: (queue: RequestQueue) => void
 
   constructor(route: RequestRoute, run: ListenerRun | undefined, onEmpty: (queue: RequestQueue) => void) {
+    super()
     this.route = route
     this.run = run
     this.#onEmpty = onEmpty
   }
 
-  get oldest(): OutgoingRequest | undefined {
-    return this.#oldest
-  }
-
-  /** Whether a request that had to wait here has timed out since this queue formed. */
-  get isOverloaded(): boolean {
-    return this.#isOverloaded
-  }
-
   /**
-   * The request that gets the next free place. Under overload that is the newest, because the oldest has too little
-   * time left for a reply. A request without a timeout passes no earlier one, and is sent once it is the oldest.
+   * Returns the request that gets the next free place. Under overload that is the newest, because the oldest has too
+   * little time left for a reply. A request without a timeout passes no earlier one, and is sent once it is the oldest.
    */
-  get next(): OutgoingRequest | undefined {
-    return this.#isOverloaded && this.#oldest?.hasTimeout && this.#newest!.hasTimeout ? this.#newest : this.#oldest
+  chooseNext(clock: { now(): number }): OutgoingRequest | undefined {
+    const { oldest, newest, patienceMs } = this
+    if (patienceMs === undefined || !oldest?.hasTimeout || !newest!.hasTimeout) return oldest
+    const waitedMs = clock.now() - oldest.calledAtMs
+    if (waitedMs > OUTLASTED_AFTER * patienceMs) this.patienceMs = undefined
+    else if (waitedMs > PASSED_AFTER * patienceMs) return newest
+    return oldest
   }
 
-  onOverload(): void {
+  onOverload(patienceMs: number): void {
     // Requests without a responder share a queue, whatever their topics.
-    this.#isOverloaded = this.route.targets.length > 0
+    if (this.route.targets.length > 0) this.patienceMs = patienceMs
   }
 
   /** The requests that were called before the one with that position. */
   before(position: number): OutgoingRequest[] {
-    const requests = []
-    for (let each = this.#oldest; each !== undefined && each.position < position; each = each.newer) requests.push(each)
-    return requests
+    return this.listWhile(request => request.position < position)
   }
 
-  add(request: OutgoingRequest): void {
-    request.older = this.#newest
-    if (this.#newest === undefined) this.#oldest = request
-    else this.#newest.newer = request
-    this.#newest = request
-  }
-
-  delete(request: OutgoingRequest): void {
-    const { older, newer } = request
-    if (older === undefined) this.#oldest = newer
-    else older.newer = newer
-    if (newer === undefined) this.#newest = older
-    else newer.older = older
-    request.older = request.newer = undefined
-    if (this.#oldest === undefined) this.#onEmpty(this)
+  override delete(request: OutgoingRequest): void {
+    super.delete(request)
+    if (this.oldest === undefined) this.#onEmpty(this)
   }
 }

@@ -5,13 +5,9 @@ import type { RequestTarget } from './target.js'
 /** The targets among which a request can choose. A route never changes: it is replaced. */
 export class RequestRoute {
   readonly targets: readonly RequestTarget[]
-  /** The index of the target that is next among equals. */
-  #turn: number
 
-  /** @param turn  any whole number. If all callers began with the same target, short-lived ones would use no other */
-  constructor(targets: readonly RequestTarget[], turn = 0) {
+  constructor(targets: readonly RequestTarget[]) {
     this.targets = targets
-    this.#turn = turn
   }
 
   get members(): Member[] {
@@ -23,27 +19,29 @@ export class RequestRoute {
     const { targets } = this
     if (targets.length === 1) return targets[0].openOf(run) < openMax ? targets[0] : undefined
     const nowMs = clock.now()
-    let isAnyWorking = false
+    let busiest = 0
+    let lastTurn = 0
+    let leastPenalty = Number.POSITIVE_INFINITY
     for (const target of targets) {
-      target.tick(nowMs)
-      isAnyWorking ||= target.failures === 0
+      target.callee.tick(nowMs)
+      busiest = Math.max(busiest, target.busy)
+      lastTurn = Math.max(lastTurn, target.turn)
+    }
+    for (const { penalty } of targets) {
+      penalty.update(busiest, nowMs)
+      leastPenalty = Math.min(leastPenalty, penalty.requests)
     }
     let best: RequestTarget | undefined
-    let bestAt = 0
-    for (let i = 0; i < targets.length; i++) {
-      const at = (this.#turn + i) % targets.length
-      const target = targets[at]
-      // In a burst, a broken target is the only one that has room. So its failures take places, unless all are broken.
-      const taken = target.openOf(run) + (isAnyWorking ? target.failures : 0)
-      if (taken >= openMax || (best !== undefined && !isLessLoaded(target, best))) continue
-      best = target
-      bestAt = at
+    for (const target of targets) {
+      // In a burst, a broken target is the only one that has room. So its penalty takes places, unless all have one.
+      const taken = target.openOf(run) + target.penalty.requests - leastPenalty
+      if (taken < openMax && (best === undefined || isBetter(target, best, nowMs))) best = target
     }
-    if (best !== undefined) this.#turn = bestAt + 1
+    if (best !== undefined) best.turn = lastTurn + 1
     return best
   }
 }
 
 /** The members' loads break a tie, so that a member that hangs does not cost a timeout at each of its responders. */
-const isLessLoaded = (a: RequestTarget, b: RequestTarget): boolean =>
-  (a.load - b.load || a.callee.load - b.callee.load) < 0
+const isBetter = (a: RequestTarget, b: RequestTarget, nowMs: number): boolean =>
+  (a.load - b.load || a.callee.loadAt(nowMs) - b.callee.loadAt(nowMs) || a.turn - b.turn) < 0

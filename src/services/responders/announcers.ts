@@ -7,8 +7,11 @@ export const COLLECT_MS = 100
 
 /** A member that has announced responders. */
 interface Announcer {
-  /** 'awaited': it is watched, and the requests with its prefixes wait for its list of responders. */
-  state: 'unwatched' | 'awaited' | 'watched'
+  /**
+   * 'awaited': it is watched, and the requests with its prefixes wait for its list of responders. 'watched': they do not
+   * wait for that list. 'listed': the list has come.
+   */
+  state: 'unwatched' | 'awaited' | 'watched' | 'listed'
   prefixes: ReadonlySet<number>
 }
 
@@ -43,7 +46,7 @@ export class Announcers {
         if (!announcer.prefixes.has(prefix)) continue
         this.#used.add(prefix)
         if (announcer.state === 'unwatched') this.#watch(incarnation, announcer, 'awaited')
-        isCollected &&= announcer.state === 'watched'
+        isCollected &&= announcer.state !== 'awaited'
       }
     }
     return isCollected
@@ -71,7 +74,17 @@ export class Announcers {
 
   onListed(incarnation: string): void {
     const announcer = this.#announcers.get(incarnation)
-    if (announcer !== undefined) this.#stopAwaiting(announcer)
+    if (announcer === undefined || announcer.state === 'unwatched') return
+    this.#stopAwaiting(announcer)
+    announcer.state = 'listed'
+  }
+
+  /** The incarnations that may respond to that topic, and have not sent their list in time. */
+  unlisted(bus: string, topic: string): string[] {
+    const prefixes = prefixesOfTopic(bus, topic)
+    const isUnlisted = (announcer: Announcer): boolean =>
+      announcer.state === 'watched' && prefixes.some(prefix => announcer.prefixes.has(prefix))
+    return [...this.#announcers].flatMap(([incarnation, announcer]) => (isUnlisted(announcer) ? incarnation : []))
   }
 
   /** Forgets the members that do not pass the test. */

@@ -1,4 +1,5 @@
 import { PatternTree, TOPIC_PATTERNS } from '../../base/pattern-tree.js'
+import { clause } from '../../base/prose.js'
 import type { Member } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { distance } from '../../wire/seqno.js'
@@ -15,12 +16,25 @@ const TOPICS_MAX = 65_536
 
 const NO_ROUTE = new RequestRoute([])
 
+/** So many responders are remembered after their members have dropped out, for the errors of later requests. */
+const LOST_MAX = 64
+
+const bitsOf = ({ incarnation }: Pick<Member, 'incarnation'>): number => Number.parseInt(incarnation.slice(0, 6), 16)
+
+/** If all callers began with the same responder, short-lived ones would use no other. So each has an order of its own. */
+function firstTurnOf(responder: Member, caller: Pick<Member, 'incarnation'>): number {
+  // Without the mixing, three responders would get the shares 2:1:1.
+  const spread = Math.imul(bitsOf(responder) ^ bitsOf(caller), 0x9e3779b1)
+  return -(Math.imul(spread ^ (spread >>> 15), 0x85ebca6b) >>> 8)
+}
+
 /** A responder of any member, including this one. */
 class Listing extends RequestTarget {
   readonly bus: string
   readonly pattern: string
   readonly #tallies: RequestTallies
   #tally: RequestTally | undefined
+  #isListed = true
 
   constructor(callee: Callee, id: number, bus: string, pattern: string, tallies: RequestTallies) {
     super(callee, FOR_RESPONDER, id)
@@ -30,8 +44,18 @@ class Listing extends RequestTarget {
   }
 
   get tally(): RequestTally {
-    this.#tally ??= this.#tallies.of(this.bus, this.pattern)
-    return this.#tally
+    if (this.#tally !== undefined) return this.#tally
+    const tally = this.#tallies.of(this.bus, this.pattern)
+    if (!this.#isListed) return tally
+    tally.responders++
+    this.#tally = tally
+    return tally
+  }
+
+  onRemoved(): void {
+    this.#isListed = false
+    if (this.#tally !== undefined) this.#tally.responders--
+    this.#tally = undefined
   }
 }
 
@@ -40,7 +64,7 @@ class BusRoutes {
   readonly patterns = new PatternTree<Listing>(TOPIC_PATTERNS)
   /** Only the topics whose responders have been collected. */
   readonly byTopic = new Map<string, RequestRoute>()
-  /** Topics with the same responders share a route, and so their turns and their queue. */
+  /** Topics with the same responders share a route, and so their queue. */
   readonly byListings = new Map<string, RequestRoute>()
 
   forgetRoutes(): void {
@@ -58,6 +82,8 @@ export class ResponderDirectory {
   readonly #listings = new Map<string, Map<number, Listing>>()
   /** By name of the bus. It is empty until this member's first request. */
   readonly #buses = new Map<string, BusRoutes>()
+  /** The last responders that were open when their members dropped out. */
+  #lost: Listing[] = []
 
   constructor(context: MemberContext, requests: Requests, tell: SendNotice) {
     this.#context = context
@@ -77,6 +103,17 @@ export class ResponderDirectory {
     return route
   }
 
+  /** Says why a topic has no responder, if a member is known to be the cause. */
+  explainAbsence(bus: string, topic: string): string | undefined {
+    const silent = this.#announcers.unlisted(bus, topic).flatMap(each => this.#context.member(each)?.name ?? [])
+    if (silent.length > 0) return `${clause(silent, 'has a responder but does', 'have responders but do')} not answer`
+    const lost = new PatternTree<string>(TOPIC_PATTERNS)
+    for (const listing of this.#lost) if (listing.bus === bus) lost.add(listing.pattern, listing.callee.member.name)
+    const names = [...new Set(lost.match(topic))]
+    if (names.length === 0) return undefined
+    return `${clause(names, 'had a responder, but has', 'had responders, but have')} dropped out of the group`
+  }
+
   onEntered(): void {
     this.#announcers.onEntered()
   }
@@ -90,6 +127,8 @@ export class ResponderDirectory {
     const listings = this.#listings.get(member.incarnation) ?? new Map<number, Listing>()
     if (listings.has(id)) return
     const listing = new Listing(outgoing.calleeOf(member), id, bus, pattern, tallies)
+    listing.turn = firstTurnOf(member, this.#context.engine.self)
+    this.#lost = this.#lost.filter(lost => lost.bus !== bus || lost.pattern !== pattern)
     const routes = this.#routesOf(bus)
     this.#listings.set(member.incarnation, listings.set(id, listing))
     routes.patterns.add(pattern, listing)
@@ -121,6 +160,7 @@ export class ResponderDirectory {
     this.#announcers.keep(isKept)
     for (const [incarnation, listings] of this.#listings) {
       if (isKept(incarnation)) continue
+      this.#lost = [...this.#lost, ...listings.values()].slice(-LOST_MAX)
       for (const listing of listings.values()) this.#remove(listing)
       this.#listings.delete(incarnation)
     }
@@ -138,6 +178,7 @@ export class ResponderDirectory {
   #remove(listing: Listing): void {
     const routes = this.#routesOf(listing.bus)
     this.#listings.get(listing.callee.member.incarnation)!.delete(listing.address)
+    listing.onRemoved()
     routes.patterns.delete(listing.pattern, listing)
     routes.forgetRoutes()
     this.#requests.outgoing.backlog.onRoutesChanged()
@@ -146,8 +187,7 @@ export class ResponderDirectory {
   #findRoute(routes: BusRoutes, topic: string): RequestRoute {
     const listings = routes.patterns.match(topic)
     const key = listings.map(({ callee, address }) => `${callee.member.incarnation}:${address}`).join()
-    const firstTurn = Number.parseInt(this.#context.engine.self.incarnation.slice(0, 6), 16)
-    const route = routes.byListings.get(key) ?? new RequestRoute(listings, firstTurn)
+    const route = routes.byListings.get(key) ?? new RequestRoute(listings)
     routes.byListings.set(key, route)
     return route
   }

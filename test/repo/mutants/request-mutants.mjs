@@ -19,7 +19,7 @@ export const requestMutants = [
   {
     name: 'requests: a member whose handler hangs keeps getting requests',
     file: 'src/services/requests/outgoing.ts',
-    find: 'callee.onGivenUp(id, target, clock.now())',
+    find: 'callee.onGivenUp(id, target, hasTimedOut, clock.now())',
     replace: '',
     tests,
   },
@@ -33,8 +33,8 @@ export const requestMutants = [
   {
     name: 'requests: `closed` does not wait for the handlers',
     file: 'src/integrations/bus/requests/responder.ts',
-    find: 'if (this.#running === 0) this.#ended.resolve()',
-    replace: 'this.#ended.resolve()',
+    find: "this.#state === 'closing' && !this.isRunning",
+    replace: "this.#state === 'closing'",
     tests,
   },
   {
@@ -47,15 +47,29 @@ export const requestMutants = [
   {
     name: 'requests: an overloaded queue sends the oldest first',
     file: 'src/services/requests/request-queue.ts',
-    find: 'this.#isOverloaded = this.route.targets.length > 0',
-    replace: 'this.#isOverloaded = false',
+    find: 'if (this.route.targets.length > 0) this.patienceMs',
+    replace: 'if (false) this.patienceMs',
     tests: ['test/sim/requests.test.ts'],
   },
   {
     name: 'requests: a worker that fails at once looks idle',
-    file: 'src/services/requests/target.ts',
-    find: 'const TOLERATED_FAILURES = 4',
-    replace: 'const TOLERATED_FAILURES = Number.POSITIVE_INFINITY',
+    file: 'src/services/requests/penalty.ts',
+    find: 'this.#sum > 0 ? Math.round(this.#sum) : 0',
+    replace: '0',
+    tests: ['test/sim/requests.test.ts'],
+  },
+  {
+    name: 'requests: an overloaded worker runs the oldest first',
+    file: 'src/services/requests/handler-pool.ts',
+    find: '? newest! : oldest!',
+    replace: '? oldest! : oldest!',
+    tests: ['test/services/requests/running-max.test.ts'],
+  },
+  {
+    name: 'requests: a queued request stays counted',
+    file: 'src/services/requests/handler-pool.ts',
+    find: 'this.tally.queued--',
+    replace: '',
     tests: ['test/sim/requests.test.ts'],
   },
   {

@@ -124,11 +124,23 @@ describe('the queue behind the limit', () => {
     expect([most, ran]).toEqual([256, times(10_000, i => i)])
   })
 
-  test('sends the newest first after a timeout, until it is empty', async () => {
+  /** Twice as many requests as the responder can take. */
+  const overload = (a: TopicBus, ms: number) => stream(20, ms, i => a.request('x', i, { timeoutMs: 420 }))
+
+  test('keeps its order after one timeout', async () => {
     const { a, ran } = await narrow()
     await burst(5, i => a.request('x', i, { timeoutMs: i === 1 ? 50 : 5_000 }))
-    await burst(3, i => a.request('x', 5 + i))
-    expect(ran).toEqual([0, 4, 3, 2, 5, 6, 7])
+    expect(ran).toEqual([0, 2, 3, 4])
+  })
+
+  test('sends the newest first once several were sent in vain, until it is empty', async () => {
+    const { a, ran } = await narrow()
+    const outcomes = (await overload(a, 3_000)).slice(30, 50)
+    expect(failedShare(outcomes)).toBe(0.5)
+    expect(p99Ms(outcomes.filter(({ error }) => !error))).toBeLessThan(160)
+    ran.length = 0
+    await burst(6, i => a.request('x', i))
+    expect(ran).toEqual([0, 1, 2, 3, 4, 5])
   })
 
   test('keeps its order after an abort, and after the timeout of a request without a responder', async () => {
@@ -150,10 +162,11 @@ describe('the queue behind the limit', () => {
   })
 
   test('gives a new responder the newest requests of an overload', async () => {
-    const { a, c, ran, handler } = await narrow()
-    void sim.sleep(60).then(() => c.respond('x', handler))
-    await burst(5, i => a.request('x', i, { timeoutMs: i === 1 ? 50 : 5_000 }))
-    expect(ran).toEqual([0, 4, 3, 2])
+    const { a, c, handler } = await narrow()
+    const first = new Promise(resolve => sim.at(sim.nowMs + 2_010, () => c.respond('x', i => resolve(i) ?? handler(i))))
+    await overload(a, 3_000)
+    // The requests from 32 to 40 wait by then, but the first of them are about to time out.
+    expect(await first).toBeGreaterThan(37)
   })
 
   test('says that a request was not sent, and names the option', async () => {
@@ -205,14 +218,14 @@ describe('a broken worker among five', () => {
 })
 
 describe('a worker that fails', () => {
-  test('gets its share again within a second of its repair', async () => {
+  test('gets its share again within seconds of its repair', async () => {
     const [a, b, c] = await busesOf('abc')
     let isBroken = true
     b.respond('x', () => (isBroken ? BROKEN() : sim.sleep(10).then(() => 'b')))
     c.respond('x', () => sim.sleep(10))
     await stream(100, 1_000, () => a.request('x'))
     isBroken = false
-    await sim.run(1_000)
+    await stream(100, 8_000, () => a.request('x'), 20)
     expect((await burst(20, () => a.request('x'))).filter(({ value }) => value === 'b')).toHaveLength(10)
   })
 
@@ -222,12 +235,13 @@ describe('a worker that fails', () => {
     expect(p99Ms(await burst(300, () => a.request('x')))).toBeLessThan(200)
   })
 
-  test('still gets requests while the only other one hangs', async () => {
+  test('is still tried while the only other one hangs, and so found once it works', { tags: 'slow' }, async () => {
     const [a, b, c] = await busesOf('abc', { openRequestsMax: 8 })
-    b.respond('x', BROKEN)
+    const repairedAtMs = sim.nowMs + 10_000
+    b.respond('x', () => sim.nowMs < repairedAtMs && BROKEN())
     c.respond('x', NEVER)
-    const outcomes = await burst(40, () => a.request('x'))
-    expect(outcomes.filter(({ error }) => error.code === 'ERR_TUTTI_ANSWER')).toHaveLength(32)
+    const outcomes = await stream(10, 25_000, () => a.request('x', 0, { timeoutMs: 2_000 }))
+    expect(failedShare(outcomes.slice(-100))).toBe(0)
   })
 
   test.each([

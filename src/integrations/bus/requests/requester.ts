@@ -108,7 +108,7 @@ class PendingRequest extends OutgoingRequest implements Timer {
     })
   }
 
-  get route(): RequestRoute {
+  findRoute(): RequestRoute {
     const { topic, timeoutMs } = this.#call
     return this.requester.directory.routeOf(this.requester.channel.name, topic, timeoutMs < 2 * COLLECT_MS)
   }
@@ -127,16 +127,11 @@ class PendingRequest extends OutgoingRequest implements Timer {
 
   cancelOn(signal: AbortSignal): void {
     this.signal = signal
-    this.#detach = onAbort(signal, () => {
-      // `AbortSignal.timeout` shows an overload just as `timeoutMs` does.
-      if (signal.reason?.name === 'TimeoutError') this.requester.outgoing.backlog.onTimeout(this)
-      this.reject(aborted(signal, this.#state))
-    })
+    this.#detach = onAbort(signal, () => this.reject(aborted(signal, this.#describe())))
   }
 
   expire(): void {
-    this.requester.outgoing.backlog.onTimeout(this)
-    this.reject(this.#timeout)
+    this.reject(this.#timeoutError())
   }
 
   onAnswer(kind: number, message: Message<'told'>, target: RequestTarget): void {
@@ -163,26 +158,43 @@ class PendingRequest extends OutgoingRequest implements Timer {
   }
 
   /** A request with the default timeout needs no report on a missing responder, because it soon fails. */
-  waiting(waitedMs: number): Waiting | undefined {
-    if (this.route.targets.length > 0) return this.behindLimit('request', waitedMs, RAISE_LIMIT)
+  waiting(route: RequestRoute, waitedMs: number): Waiting | undefined {
+    if (route.targets.length > 0) return this.behindLimit('request', route, waitedMs, RAISE_LIMIT)
     if (waitedMs < TIMEOUT_MS || this.#call.timeoutMs <= TIMEOUT_MS) return undefined
-    return { call: 'request', reason: 'responder', members: [], remedy: `${noResponder(this.#call.topic)}. ${RESPOND}` }
+    const remedy = `${noResponder(this.#call.topic)}${this.#whyNoResponder}`
+    return { call: 'request', reason: 'responder', members: [], remedy }
   }
 
-  get #state(): string {
+  #describe(): string {
     const request = `the request to ${inspect(this.#call.topic)}`
     if (this.target !== undefined) return `${request} has had no reply from ${this.target.callee.member.name}`
-    if (this.route.targets.length === 0) return `${request} has found no responder`
+    if (this.findRoute().targets.length === 0) return `${request} has found no responder`
     return `${request} has not been sent, because no responder had room for it`
   }
 
-  get #timeout(): TuttiError {
+  #timeoutError(): TuttiError {
     const within = `within ${this.#call.timeoutMs} ms`
-    if (this.target !== undefined) return new TuttiError('ERR_TUTTI_TIMEOUT', `${this.#state} ${within} (timeoutMs)`)
-    if (this.route.targets.length === 0)
-      return new TuttiError('ERR_TUTTI_NO_LISTENER', `${noResponder(this.#call.topic)} ${within}. ${RESPOND}`)
-    const remedy = `Add responders, or ${RAISE_LIMIT}, which is ${this.openMax}`
-    return new TuttiError('ERR_TUTTI_TIMEOUT', `${this.#state} ${within} (timeoutMs). No handler has run. ${remedy}`)
+    if (this.target === undefined && this.findRoute().targets.length === 0)
+      return new TuttiError(
+        'ERR_TUTTI_NO_LISTENER',
+        `${noResponder(this.#call.topic)} ${within}${this.#whyNoResponder}`,
+      )
+    const sentences = [`${this.#describe()} ${within} (timeoutMs)`]
+    if (this.target === undefined) sentences.push('No handler has run')
+    if (this.#isCutOff) sentences.push(`Meanwhile, ${NO_QUORUM}`)
+    else if (this.target === undefined) sentences.push(`Add responders, or ${RAISE_LIMIT}, which is ${this.openMax}`)
+    return new TuttiError('ERR_TUTTI_TIMEOUT', sentences.join('. '))
+  }
+
+  get #isCutOff(): boolean {
+    return !this.requester.channel.group.internals.reachesQuorum
+  }
+
+  /** The rest of a text that begins with `noResponder`. */
+  get #whyNoResponder(): string {
+    if (this.#isCutOff) return `, and ${NO_QUORUM}`
+    const absence = this.requester.directory.explainAbsence(this.requester.channel.name, this.#call.topic)
+    return absence === undefined ? `. ${RESPOND}` : `: ${absence}. Check the process and the network there`
   }
 
   #retryWithout(target: RequestTarget): void {
@@ -210,6 +222,7 @@ class PendingRequest extends OutgoingRequest implements Timer {
 }
 
 const RAISE_LIMIT = "raise the bus's option openRequestsMax"
+const NO_QUORUM = 'this member cannot reach a quorum of its group. Check the network and the other members'
 const RESPOND = 'Check the topic, and that a member has called `respond` on a bus with the same name'
 
 const noResponder = (topic: string): string => `no responder for ${inspect(topic)} has appeared`

@@ -2,13 +2,14 @@ import { inspect } from 'node:util'
 import type { Channel, Member, Message } from 'tutti'
 import { deferred, NOTHING, onAbort } from '../../../base/async.js'
 import { AsyncScope } from '../../../base/async-scope.js'
+import type { HandlerPool } from '../../../services/requests/handler-pool.js'
 import type { IncomingRequest } from '../../../services/requests/incoming.js'
 import { REPLY } from '../../../services/requests/messages.js'
-import type { RequestTally } from '../../../services/requests/tally.js'
+import { COLLECT_MS } from '../../../services/responders/announcers.js'
 import { failureFrame, readerOf, replyFrame } from './codec.js'
 import { isAbort } from './failure.js'
 import type { LateFailures } from './late-failures.js'
-import type { RequestHandler, Responder, TopicRequest } from './types.js'
+import type { RequestHandler, Responder, RespondOptions, TopicRequest } from './types.js'
 
 class HandledRequest implements TopicRequest {
   readonly topic: string
@@ -39,26 +40,29 @@ export class TopicResponder implements Responder {
   readonly #lateFailures: LateFailures
   readonly #scope = new AsyncScope()
   readonly #ended = deferred<void>()
-  #state: 'joining' | 'open' | 'closing' = 'joining'
+  readonly #runningMax: number
+  /** 'draining': it is closed, but requests still wait for a handler. 'closing': only the running ones are left. */
+  #state: 'joining' | 'open' | 'draining' | 'closing' = 'joining'
   #detach = NOTHING
-  /** Stops the requests, and reports handlers that take long to finish. */
+  /** Stops the requests. */
   #withdraw = NOTHING
-  #running = 0
   /** Both are set when the responder opens. */
   #channel!: Channel
-  #tally!: RequestTally
+  #pool: HandlerPool | undefined
 
-  constructor(pattern: string, handler: RequestHandler, signal: AbortSignal | undefined, lateFailures: LateFailures) {
+  constructor(pattern: string, handler: RequestHandler, options: RespondOptions, lateFailures: LateFailures) {
+    const { runningMax = Number.POSITIVE_INFINITY, signal } = options
     this.#lateFailures = lateFailures
     this.#pattern = pattern
     this.#handler = handler
+    this.#runningMax = runningMax
     this.closed = this.#ended.promise
     if (signal?.aborted) void this.close()
     else this.#detach = onAbort(signal, this.close)
   }
 
   get isRunning(): boolean {
-    return this.#running > 0
+    return this.#pool !== undefined && this.#pool.running > 0
   }
 
   /** @throws TuttiError if this member cannot respond */
@@ -76,17 +80,12 @@ export class TopicResponder implements Responder {
     const { requests, responders } = internals.requestServices
     const { lifecycle } = channel.group.internals
     if (lifecycle.isLeaving) throw lifecycle.error
-    const withdraw = responders.open(channel.name, this.#pattern, (request, message) => this.#run(request, message))
+    this.#withdraw = responders.open(channel.name, this.#pattern, (request, message) => this.#accept(request, message))
+    const pool = requests.openPool(channel.name, this.#pattern, this.#runningMax, this.#onProgress)
     this.#channel = channel
-    this.#tally = requests.tallies.of(channel.name, this.#pattern)
-    const remedy =
-      `a handler for ${inspect(this.#pattern)} is still running although its responder is closing. ` +
-      'Do not await `close` or `leave` inside a handler'
+    this.#pool = pool
     this.#state = 'open'
-    this.#withdraw = () => {
-      withdraw()
-      if (this.#running > 0) void internals.watchTask(this.closed, remedy)
-    }
+    void this.closed.then(() => requests.closePool(pool))
     void this.closed.then(internals.beforeLeaving(this.close))
     void this.closed.then(internals.finishBeforeLeaving(() => (this.isRunning ? this.closed : undefined)))
   }
@@ -98,11 +97,12 @@ export class TopicResponder implements Responder {
   }
 
   readonly close = (): Promise<void> => {
-    if (this.#state === 'closing') return this.closed
-    this.#state = 'closing'
+    if (this.#state === 'draining' || this.#state === 'closing') return this.closed
+    this.#state = 'draining'
     this.#detach()
     this.#withdraw()
-    if (this.#running === 0) this.#ended.resolve()
+    if (this.#pool?.hasQueue) this.#findOthers()
+    this.#onProgress()
     return this.closed
   };
 
@@ -110,7 +110,33 @@ export class TopicResponder implements Responder {
     return this.close()
   }
 
-  #run(request: IncomingRequest, message: Message<'told'>): void {
+  /**
+   * Hands the queue to other responders, and works on it until there are any. The first search only asks the other
+   * members, and they may be closing their responders too. So each result is used after their notices have had time.
+   */
+  #findOthers(): void {
+    const { name, group } = this.#channel
+    const { directory } = group.internals.requestServices.responders
+    const hasOther = (topic: string): boolean => directory.routeOf(name, topic, true).targets.length > 0
+    for (const { topic } of this.#pool!.queued) hasOther(topic)
+    group.internals.after(COLLECT_MS, () => {
+      this.#pool!.refuse(hasOther)
+      if (this.#state === 'draining') this.#findOthers()
+    })
+  }
+
+  readonly #onProgress = (): void => {
+    if (this.#state === 'draining' && !this.#pool?.hasQueue) {
+      this.#state = 'closing'
+      const remedy =
+        `a handler for ${inspect(this.#pattern)} is still running although its responder is closing. ` +
+        'Do not await `close` or `leave` inside a handler'
+      if (this.isRunning) void this.#channel.group.internals.watchTask(this.closed, remedy)
+    }
+    if (this.#state === 'closing' && !this.isRunning) this.#ended.resolve()
+  }
+
+  #accept(request: IncomingRequest, message: Message<'told'>): void {
     const reader = readerOf(message)
     let handled: HandledRequest
     let data: unknown
@@ -123,39 +149,51 @@ export class TopicResponder implements Responder {
       this.#channel.countMalformed()
       return request.fail(failureFrame(error, request.answerBytesMax))
     }
-    this.#running++
+    if (this.#pool!.enter()) this.#run(request, handled, data, undefined)
+    else this.#enqueue(request, handled, data)
+  }
+
+  #enqueue(request: IncomingRequest, handled: TopicRequest, data: unknown): void {
+    const start = (queuedAtMs: number): void => this.#run(request, handled, data, queuedAtMs)
+    this.#pool!.enqueue({ request, topic: handled.topic, start })
+  }
+
+  #run(request: IncomingRequest, handled: TopicRequest, data: unknown, queuedAtMs: number | undefined): void {
+    const pool = this.#pool!
     try {
       const handle = (): unknown => this.#handler(data, handled)
-      const result = this.#scope.run(() => request.handle(this.#tally, handle))
-      const isPending = typeof (result as PromiseLike<unknown> | undefined)?.then === 'function'
-      if (!isPending) return this.#reply(request, handled, result)
-      request.defer()
-      Promise.resolve(result).then(
-        reply => this.#reply(request, handled, reply),
-        error => this.#fail(request, handled, error),
-      )
+      const result = this.#scope.run(() => request.handle(pool.tally, handle))
+      if (typeof (result as PromiseLike<unknown> | undefined)?.then === 'function') {
+        request.defer()
+        return void Promise.resolve(result).then(
+          reply => {
+            this.#reply(request, handled, reply)
+            pool.onFinished(request, queuedAtMs)
+          },
+          error => {
+            this.#fail(request, handled, error)
+            pool.onFinished(request, queuedAtMs)
+          },
+        )
+      }
+      this.#reply(request, handled, result)
     } catch (error) {
       this.#fail(request, handled, error)
     }
+    pool.onFinished(request, queuedAtMs)
   }
 
   #reply(request: IncomingRequest, handled: TopicRequest, reply: unknown): void {
     try {
       request.answer(REPLY, replyFrame(reply, request.answerBytesMax))
     } catch (error) {
-      return this.#fail(request, handled, error)
+      this.#fail(request, handled, error)
     }
-    this.#onFinished()
   }
 
   #fail(request: IncomingRequest, handled: TopicRequest, error: unknown): void {
     request.fail(failureFrame(error, request.answerBytesMax))
-    this.#onFinished()
     if (request.isGivenUp && !isAbort(error, request.abortReason))
       this.#lateFailures.report(this.#channel.group, handled, error)
-  }
-
-  #onFinished(): void {
-    if (--this.#running === 0 && this.#state === 'closing') this.#ended.resolve()
   }
 }

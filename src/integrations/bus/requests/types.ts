@@ -12,6 +12,8 @@ export interface RequestOptions {
 }
 
 export interface RespondOptions {
+  /** How many handlers may run at once. Further requests wait at this member. Default: `Infinity`. */
+  readonly runningMax?: number | undefined
   /** Closes the responder. */
   readonly signal?: AbortSignal | undefined
 }
@@ -31,7 +33,7 @@ export type RequestHandler<Data = unknown, Reply = unknown, Topic extends string
 ) => Reply | PromiseLike<Reply>
 
 export interface Responder extends AsyncDisposable {
-  /** Turns new requests away, so that they go to other responders. Returns `closed`. */
+  /** Turns new requests away, so that they go to other responders, as do those that wait if they can. Returns `closed`. */
   close(): Promise<void>
   /** Resolves when the responder has been closed, and its handlers have finished. */
   readonly closed: Promise<void>

@@ -16,6 +16,7 @@ const TOPICS = ['work.often', 'work.often', 'work.rare', 'mail.to.ann', 'nothing
 const CALM_TIMEOUT_MS = 10_000
 /** More than one responder takes at once. */
 const BURST = 300
+const RUNNING_MAXES = [8, undefined, undefined]
 const OPEN_REQUESTS_MAXES = [256, 256, 16, Number.POSITIVE_INFINITY]
 
 /** What a request asks of its handler. */
@@ -42,7 +43,10 @@ export interface PlannedRequest extends Pick<RequestRecord, 'topic' | 'timeoutMs
 interface OpenResponder {
   readonly responder: Responder
   readonly running: Set<HandlerRun>
-  isClosed: boolean
+  readonly hasQueue: boolean
+  /** When the application closed it. */
+  closedAtMs?: number
+  hasEnded?: true
 }
 
 /** What the applications of one run share. */
@@ -87,15 +91,16 @@ export class RequestsApplication implements Application {
     if (!this.process.isActive) return
     if (random.chance(0.2)) offerAt(this.process, 'beside')
     if (this.#bus === undefined) return
+    if (!this.process.lacks('runningMax')) internalsOf(this.process.group!).requestServices!.requests.checkCounters()
     const count = random.chance(0.02) ? BURST : random.pick([1, 1, 8])
     for (let i = 0; i < count; i++) void this.request(this.#planRandomly(isCalm))
     if (random.chance(0.3)) this.#replace(random.pick(PATTERNS))
   }
 
   /** Opens a further bus, on which this process responds to that pattern. */
-  serve(name: string, pattern: string, openRequestsMax: number): TopicBus {
+  serve(name: string, pattern: string, openRequestsMax: number, runningMax?: number): TopicBus {
     const bus = this.#openBus(name, openRequestsMax)
-    this.#respond(pattern, bus)
+    this.#respond(pattern, bus, runningMax)
     return bus
   }
 
@@ -115,7 +120,7 @@ export class RequestsApplication implements Application {
     group.on('merged', (_, won) => won || timeline.count(process.host, 'lost merges'))
     if (process.lacks('requests') || !process.isRunning || process.isLeaving) return
     this.#bus = this.#openBus('bus', random.pick(OPEN_REQUESTS_MAXES))
-    for (const pattern of PATTERNS) if (pattern === PATTERNS[0] || random.chance(0.5)) this.#respond(pattern)
+    for (const pattern of PATTERNS) if (pattern === PATTERNS[0] || random.chance(0.5)) this.#respondRandomly(pattern)
   }
 
   #replace(pattern: string): void {
@@ -124,23 +129,30 @@ export class RequestsApplication implements Application {
       this.#stage.timeline.count(this.process.host, 'closed responders', pattern)
       this.#responders.delete(pattern)
       void open.responder.close()
-      open.isClosed = true
+      open.closedAtMs = this.#stage.sim.nowMs
     }
-    if (open === undefined || pattern === PATTERNS[0]) this.#respond(pattern)
+    if (open === undefined || pattern === PATTERNS[0]) this.#respondRandomly(pattern)
   }
 
-  #respond(pattern: string, bus = this.#bus!): void {
+  #respondRandomly(pattern: string): void {
+    const runningMax = this.#stage.random.pick(RUNNING_MAXES)
+    this.#respond(pattern, this.#bus!, this.process.lacks('runningMax') ? undefined : runningMax)
+  }
+
+  #respond(pattern: string, bus: TopicBus, runningMax: number | undefined): void {
     const handler = (job: unknown, request: TopicRequest): Promise<string> =>
       this.#handle(job as Job, request, pattern, open)
     let open: OpenResponder
     try {
-      open = { responder: bus.respond(pattern, handler), running: new Set(), isClosed: false }
+      const responder = bus.respond(pattern, handler, runningMax === undefined ? {} : { runningMax })
+      open = { responder, running: new Set(), hasQueue: runningMax !== undefined }
     } catch (error) {
       if (isRefusalOfLeaver(error as TuttiError, this.process)) return
       throw error
     }
     this.#responders.set(pattern, open)
     void open.responder.closed.then(() => {
+      open.hasEnded = true
       for (const run of open.running) run.outlasted = true
     })
   }
@@ -149,7 +161,10 @@ export class RequestsApplication implements Application {
     const { process } = this
     const { id } = process
     const { topic, from } = request
-    const beganLate = open.isClosed || process.isLeaving
+    const { hasQueue, closedAtMs, hasEnded = false } = open
+    const mayHaveQueued =
+      hasQueue && this.#stage.requests[job.number].calledAtMs <= (closedAtMs ?? Number.POSITIVE_INFINITY)
+    const beganLate = hasEnded || ((closedAtMs !== undefined || process.isLeaving) && !mayHaveQueued)
     const run: HandlerRun = { process: id, pattern, topic, from: from.name, beganLate, outlasted: false }
     const isBroken = job.brokenAt === id
     this.#stage.requests[job.number].runs.push(run)

@@ -5,7 +5,7 @@ export interface HandlerRun {
   readonly pattern: string
   readonly topic: string
   readonly from: string
-  /** Its responder had been closed before it began. */
+  /** Its responder had been closed before it began, and the request cannot have been in its queue by then. */
   readonly beganLate: boolean
   /** Its responder's `closed` has resolved while it was running. */
   outlasted: boolean

@@ -7,7 +7,7 @@ import type { Trial } from './history.js'
 const TOPIC = 'trial'
 const WORK_MS = 40
 const JOB: PlannedRequest['job'] = { workMs: WORK_MS, throws: false, heedsSignal: false, nests: false, padding: '' }
-/** The limit of open requests in the overload. It is low, so that few requests are needed. */
+/** The limit of open requests or of running handlers in the overload. It is low, so that few requests are needed. */
 const PLACES = 2
 const OVERLOAD = 1.25
 const OVERLOAD_MS = 1_600
@@ -20,9 +20,9 @@ export async function runTrials(cluster: SimCluster<RequestsApplication>, random
   const caller = random.pick(callers)
 
   /** Each trial has a bus of its own, so that the caller remembers nothing of the earlier ones. */
-  async function run(kind: Trial['kind'], places: number, ms: number, count: number, plan: () => Asked): Promise<void> {
+  async function run(kind: Trial['kind'], limits: Limits, ms: number, count: number, plan: () => Asked): Promise<void> {
     const trial: Trial = { kind, responders: workers.length }
-    const bus: TopicBus = workers.map(worker => worker.serve(kind, TOPIC, places))[workers.indexOf(caller)]
+    const bus: TopicBus = workers.map(worker => worker.serve(kind, TOPIC, ...limits))[workers.indexOf(caller)]
     const calls: Promise<void>[] = []
     await cluster.sim.run(50)
     const noteEnd = cluster.sim.faults.begin('workload', `${kind}, with the caller ${caller.process.id}`)
@@ -34,15 +34,18 @@ export async function runTrials(cluster: SimCluster<RequestsApplication>, random
   }
 
   const count = Math.round((OVERLOAD * workers.length * PLACES * OVERLOAD_MS) / WORK_MS)
-  await run('overload', PLACES, OVERLOAD_MS, count, () => ({ job: JOB, timeoutMs: 200 }))
+  // A worker notices an overload by the cancellations.
+  const mayLimitWorkers = cluster.applications.every(({ process }) => !process.lacks('runningMax'))
+  const limits: Limits = mayLimitWorkers && random.chance(0.5) ? [256, PLACES] : [PLACES]
+  await run('overload', limits, OVERLOAD_MS, count, () => ({ job: JOB, timeoutMs: 200 }))
 
   const job = { ...JOB, brokenAt: random.pick(workers).process.id }
-  if (workers.length > 1) await run('broken worker', 256, 200, 30 * workers.length, () => ({ job, timeoutMs: 1_500 }))
+  if (workers.length > 1) await run('broken worker', [256], 200, 30 * workers.length, () => ({ job, timeoutMs: 1_500 }))
 
   // Cancellations need a feature of the view.
   if (callers.length < cluster.applications.length) return
   const waits = { ...JOB, workMs: 1_000, heedsSignal: true }
-  await run('cancellation', 256, 20, 8, () => ({
+  await run('cancellation', [256], 20, 8, () => ({
     job: waits,
     timeoutMs: 200,
     abortAfterMs: random.pick([0.1, 20, 400]),
@@ -51,3 +54,4 @@ export async function runTrials(cluster: SimCluster<RequestsApplication>, random
 }
 
 type Asked = Pick<PlannedRequest, 'job' | 'timeoutMs' | 'abortAfterMs'>
+type Limits = readonly [openRequestsMax: number, runningMax?: number]
