@@ -3,7 +3,7 @@ import type { RequestOutcome, RequestStats } from '../../base/types.js'
 
 /** The upper bounds of the buckets in the histogram of durations. */
 const BOUNDS_MS = [0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000]
-/** A program can make up any number of patterns. While this many are in use, further ones share a tally for each bus. */
+/** A program can make up any number of patterns. While this many are in use, further ones share one tally per bus. */
 const PATTERNS_MAX = 256
 /** No pattern has a token after `>`. */
 const FURTHER_PATTERNS = '>.further'
@@ -63,7 +63,7 @@ export class RequestTally {
   }
 }
 
-/** The tallies of one member. Each is created when it is first needed, and lasts until it is idle and its place is needed. */
+/** The tallies of one member. Each is created on demand, and lasts until it is idle and its place is needed. */
 export class RequestTallies {
   #ask: RequestTally | undefined
   /** By bus, and then by pattern. */

@@ -8,8 +8,8 @@ export const COLLECT_MS = 100
 /** A member that has announced responders. */
 interface Announcer {
   /**
-   * 'awaited': it is watched, and the requests with its prefixes wait for its list of responders. 'watched': they do not
-   * wait for that list. 'listed': the list has come.
+   * 'awaited': it is watched, and the requests with its prefixes wait for its list of responders. 'watched': they do
+   * not wait for that list. 'listed': the list has come.
    */
   state: 'unwatched' | 'awaited' | 'watched' | 'listed'
   prefixes: ReadonlySet<number>

@@ -21,7 +21,7 @@ const LOST_MAX = 64
 
 const bitsOf = ({ incarnation }: Pick<Member, 'incarnation'>): number => Number.parseInt(incarnation.slice(0, 6), 16)
 
-/** If all callers began with the same responder, short-lived ones would use no other. So each has an order of its own. */
+/** If all callers began with the same responder, short-lived ones would use no other. So each has its own order. */
 function firstTurnOf(responder: Member, caller: Pick<Member, 'incarnation'>): number {
   // Without the mixing, three responders would get the shares 2:1:1.
   const spread = Math.imul(bitsOf(responder) ^ bitsOf(caller), 0x9e3779b1)

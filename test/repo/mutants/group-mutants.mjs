@@ -94,7 +94,7 @@ export const groupMutants = [
   {
     name: 'excludes slow members though no quorum would remain',
     file: 'src/protocol/membership/failure/suspicions.ts',
-    find: 'if (this.#electorate.isQuorum(rank => !excluded.has(rank) && !isSlow(rank))) {',
+    find: 'if (this.#electorate.isQuorum(rank => !excluded.has(rank) && !this.isSlow(rank))) {',
     replace: 'if (excluded.size >= 0) {',
     tests: ['test/protocol/scenarios/exclusions.test.ts'],
   },

@@ -33,7 +33,7 @@ export type RequestHandler<Data = unknown, Reply = unknown, Topic extends string
 ) => Reply | PromiseLike<Reply>
 
 export interface Responder extends AsyncDisposable {
-  /** Turns new requests away, so that they go to other responders, as do those that wait if they can. Returns `closed`. */
+  /** Leaves new requests to other responders, and also the waiting ones if there is another. Returns `closed`. */
   close(): Promise<void>
   /** Resolves when the responder has been closed, and its handlers have finished. */
   readonly closed: Promise<void>

@@ -58,7 +58,7 @@ export class RollCall {
     }
   }
 
-  /** Probes the members that are missing. Returns whether all have just answered, or an exclusion has had its rounds. */
+  /** Probes the missing members. Returns whether all have just answered, or an exclusion has had its rounds. */
   pollAnswers(nowMs: number): boolean {
     const exclusion = this.#exclusion
     const isAwaited = (rank: number): boolean => !exclusion?.ranks.has(rank)
