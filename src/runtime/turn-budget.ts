@@ -20,6 +20,8 @@ const CHEAP_STEPS = 512
  * The time runs from the first step of a turn, so it includes what the application does between two steps.
  */
 export class TurnBudget {
+  /** The time of one of the last few steps. A busy loop can afford to read this for each message, unlike the clock. */
+  steppedAtMs = 0
   readonly #clock: Pick<ClockPort, 'now'>
   readonly #nextTurn: () => Promise<void>
   readonly #waiting = new Fifo<() => void>()
@@ -40,6 +42,7 @@ export class TurnBudget {
     this.#steps += steps
     if (steps === 1 && this.#steps > CHEAP_STEPS && this.#steps % 8 !== 0) return this.#steps > TURN_STEPS
     const nowMs = this.#clock.now()
+    this.steppedAtMs = nowMs
     if (this.#deadlineMs === undefined) {
       this.#deadlineMs = nowMs + TURN_MS
       void this.#nextTurn().then(() => this.#renew())

@@ -93,7 +93,7 @@ export class TopicSubscription implements Subscription, Reader {
   #askedAt = 0
   #isIterated = false
   #isFull = false
-  /** When it became full, or was last read while it was full. */
+  /** When it became full or was last read, whichever is later. */
   #stuckSinceMs = 0
   #intake: Intake = 'open'
   #isEnded = false
@@ -171,10 +171,12 @@ export class TopicSubscription implements Subscription, Reader {
 
   #next(): Promise<Result> {
     if (this.#intake !== 'open') this.#reopen()
-    if (this.#isFull) this.#stuckSinceMs = this.#feed.internals().clock.now()
     // A loop that always finds a message would never let the event loop run.
-    if (!this.#isResting && !this.#isEnded && this.#hasUnread() && this.#feed.internals().budget.spend())
-      void this.#rest()
+    if (!this.#isResting && !this.#isEnded && this.#hasUnread()) {
+      const { budget } = this.#feed.internals()
+      if (budget.spend()) void this.#rest()
+      this.#stuckSinceMs = budget.steppedAtMs
+    }
     const result = this.#readers.size === 0 && !this.#isResting ? this.#take() : undefined
     if (result === undefined) {
       const reader = deferred<Result>()

@@ -138,7 +138,7 @@ export const topicMutants = [
   {
     name: 'bus: a loop reads beyond the budget',
     file: 'src/integrations/bus/subscription.ts',
-    find: 'this.#feed.internals().budget.spend()',
+    find: 'budget.spend()',
     replace: 'false',
     tests: ['test/integrations/topic-loops.test.ts'],
   },
