@@ -48,6 +48,7 @@ async function confirmsAlone(site: Site, how: CrashOptions): Promise<boolean> {
 
 /** Lets c stop reading while a sends far more than a window, and then lets c read again. */
 async function stopReading(site: Site): Promise<{ haveSendersWaited: boolean; hasEveryMessage: boolean }> {
+  allowWarnings('TUTTI_SLOW_READER')
   const [, , c] = await site.open({ limits: { windowBytesMax: 16_384, heldBytesMax: 65_536 } })
   const reader = c[Symbol.asyncIterator]()
   void reader.next()
@@ -381,11 +382,8 @@ export const GUARANTEES: Row[] = [
   {
     promise: 'A member that has stopped reading gets every message of `group.send` once it reads again',
     except: { serve: SLOW_READER },
-    async play(site) {
-      // With logs, the reader is excluded, and catches up afterwards.
-      allowWarnings('TUTTI_SLOW_READER')
-      return (await stopReading(site)).hasEveryMessage
-    },
+    // With logs, the reader is excluded, and catches up afterwards.
+    play: async site => (await stopReading(site)).hasEveryMessage,
   },
   {
     promise: 'Maps stop growing before the servers run out of memory',
