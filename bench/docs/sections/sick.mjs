@@ -4,7 +4,7 @@ import { LATE_MS, measure } from '../../sick/measure.mjs'
 
 export default {
   isSimulated: true,
-  roundSeconds: 900,
+  roundSeconds: 300,
   settings: { seeds: 3, minutes: 3, faults: Object.keys(FAULTS) },
   smoke: { seeds: 1, minutes: 1.05, faults: ['hung-subscriber'] },
   columns: { client: 'a client', server: 'a server', sequencer: 'the sequencer', default: 'with default options' },
