@@ -1,8 +1,9 @@
 // How much do sick members cost the healthy ones? A healthy caller runs a feed, map writes and requests on the
 // simulator. To keep the runs short, the rates are low and the window is small. It fills as fast as the usual window
 // does under a feed of 64 kB a second.
-import { Deployment } from './deployment.mjs'
+
 import { SLOT_MS } from './faults.mjs'
+import { SickGroup } from './sick-group.mjs'
 
 export const LATE_MS = 100
 /** The group may take this long to deal with the fault. */
@@ -16,8 +17,8 @@ const OPEN_MAX = 40
 export async function measure(form, fault, { seed, minutes }) {
   const { begin, count = 1, isFeedOnGroup, windowBytesMax = WINDOW_BYTES, options } = fault
   const sick = Array.from({ length: count }, (_, i) => `sick${i + 1}`)
-  const deployment = await Deployment.start(form, sick, seed, { ...options, limits: { windowBytesMax } })
-  const { sim, members, names } = deployment
+  const sickGroup = await SickGroup.start(form, sick, seed, { ...options, limits: { windowBytesMax } })
+  const { sim, members, names } = sickGroup
   const calls = callsOf(members, isFeedOnGroup)
   await sim.run(3_000)
 
@@ -25,7 +26,7 @@ export async function measure(form, fault, { seed, minutes }) {
   for (const name of sick) {
     const others = names.filter(other => other !== name)
     // The next crash may come before the process has opened its map.
-    const restart = () => deployment.start(name).catch(() => {})
+    const restart = () => sickGroup.start(name).catch(() => {})
     begin({ sim, name, others, around, restart, callerBus: members.caller.bus, ...members[name] })
   }
   const isLate = await makeCalls(sim, calls, (minutes * 60_000) / SLOT_MS, around)

@@ -1,6 +1,6 @@
-import { FORMS, suits } from '../../sick/deployment.mjs'
 import { FAULTS } from '../../sick/faults.mjs'
 import { LATE_MS, measure } from '../../sick/measure.mjs'
+import { FORMS, suits } from '../../sick/sick-group.mjs'
 
 export default {
   isSimulated: true,

@@ -10,7 +10,7 @@ const REPAIRED_AFTER = 12
 const LIMIT_MARGIN = 16
 
 /** How a request that was sent has ended. */
-export type Outcome = 'replied' | 'threw' | 'given up'
+export type ResponderOutcome = 'replied' | 'threw' | 'given up'
 
 /**
  * A number of requests that counts against a target as if they were open. Without it, a target that fails would look
@@ -30,7 +30,11 @@ export class Penalty {
   }
 
   /** @param rivals  the targets that could have taken the request, including this penalty's own */
-  onOutcome(outcome: Outcome, rivals: readonly { readonly penalty: Penalty }[], clock: { now(): number }): void {
+  onOutcome(
+    outcome: ResponderOutcome,
+    rivals: readonly { readonly penalty: Penalty }[],
+    clock: { now(): number },
+  ): void {
     const hasFailed = outcome !== 'replied'
     this.#hasFailed = hasFailed
     if (outcome !== 'given up') this.#hasThrown = hasFailed

@@ -16,8 +16,8 @@ function filesUnder(path: string): string[] {
 /** Layers that may use clocks, timers and randomness. All others receive them as inputs. */
 const CLOCK_LAYERS = /^src\/(node|sim|cli|recipes|integrations|index)[/.]/
 const CLOCKS = /\b(Date|performance|Math\.random|setTimeout|setInterval|setImmediate|process)\b\s*[.(]/
-/** `new Date(ms)`, `Date.prototype` and `process.emitWarning` read no clock. */
-const HARMLESS = /\/\*[\s\S]*?\*\/|\/\/.*$|new Date\((?!\))|Date\.prototype|process\.emitWarning/gm
+/** `new Date(ms)`, `Date.prototype`, `process.emitWarning` and `process.nextTick` read no clock. */
+const HARMLESS = /\/\*[\s\S]*?\*\/|\/\/.*$|new Date\((?!\))|Date\.prototype|process\.(emitWarning|nextTick)/gm
 const usesClock = (text: string) => CLOCKS.test(text.replace(HARMLESS, ''))
 
 test('only ports use clocks, timers and randomness', () => {

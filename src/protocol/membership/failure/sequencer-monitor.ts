@@ -29,7 +29,7 @@ interface Signs {
 }
 
 /** The stalls of one member in a period. */
-class Stalls {
+class StallCounter {
   count = 0
   ms = 0
   /** The silence that was last counted, and up to when. */
@@ -54,15 +54,15 @@ class Period {
   samples = 0
   farSamples = 0
   /** By incarnation. */
-  readonly #stalls = new Map<string, Stalls>()
+  readonly #stalls = new Map<string, StallCounter>()
 
   constructor(fromMs: number, index: number) {
     this.fromMs = fromMs
     this.index = index
   }
 
-  stallsOf({ incarnation }: Peer): Stalls {
-    if (!this.#stalls.has(incarnation)) this.#stalls.set(incarnation, new Stalls())
+  stallsOf({ incarnation }: Peer): StallCounter {
+    if (!this.#stalls.has(incarnation)) this.#stalls.set(incarnation, new StallCounter())
     return this.#stalls.get(incarnation)!
   }
 }

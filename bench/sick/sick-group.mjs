@@ -24,14 +24,14 @@ export function suits(form, { count = 1, needsLog = false }) {
 }
 
 /** A simulated group in which every member has a bus and a map. */
-export class Deployment {
+export class SickGroup {
   /** By name: `{ group, bus, map }` of its last process. */
   members = {}
   #plan
   #common
 
   static async start(form, sick, seed, common) {
-    const deployment = new Deployment(new Map(FORMS[form](sick)), form, seed, common)
+    const deployment = new SickGroup(new Map(FORMS[form](sick)), form, seed, common)
     await deployment.#found(form, sick[0])
     return deployment
   }
