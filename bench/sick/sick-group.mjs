@@ -31,9 +31,9 @@ export class SickGroup {
   #common
 
   static async start(form, sick, seed, common) {
-    const deployment = new SickGroup(new Map(FORMS[form](sick)), form, seed, common)
-    await deployment.#found(form, sick[0])
-    return deployment
+    const group = new SickGroup(new Map(FORMS[form](sick)), form, seed, common)
+    await group.#found(form, sick[0])
+    return group
   }
 
   constructor(plan, form, seed, common) {
