@@ -92,11 +92,11 @@ test('nothing is dropped in a group that excludes nobody', { tags: 'slow' }, asy
   expect([got, subscription.dropped]).toEqual([upTo(60), 0])
 })
 
-test('a subscription that still reads when its member is excluded skips nothing', { tags: 'slow' }, async () => {
+test.each([600, 750, 950])('a subscription that reads every %i ms skips nothing', { tags: 'slow' }, async ms => {
   const { sim, c, bus, publish } = await feed('servers')
-  const subscription = bus.subscribe('tick', { highWaterMark: 20, callback: () => sim.sleep(700) })
+  const subscription = bus.subscribe('tick', { highWaterMark: 20, callback: () => sim.sleep(ms) })
   await sim.run(200)
-  await publish(100)
+  await publish(200)
   expect(c.stats().exclusions).toBeGreaterThan(0)
   expect(subscription.dropped).toBe(0)
 })

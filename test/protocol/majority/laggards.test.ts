@@ -6,6 +6,7 @@ import { metricsText } from '../../../src/integrations/observe/metrics.js'
 import { ReportCollector } from '../../../src/integrations/observe/overview.js'
 import { type Application, votersIn } from '../../setup/logged-world.js'
 import { FULL } from '../../tier.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 import { GUEST, MajorityWorld } from './world.js'
 
 let world: MajorityWorld
@@ -98,6 +99,7 @@ describe('a member that keeps the window closed (M4)', () => {
   })
 
   test('gets the time of `slowMember` to read', { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_SLOW_READER')
     const [, b, c] = await world.found(undefined, {
       limits,
       slowMember: JSON.parse('{"afterMs":8000,"then":"exclude"}'),
