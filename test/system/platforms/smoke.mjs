@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { randomInt, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -18,7 +18,7 @@ const MAIN = path.join(import.meta.dirname, '../../../dist/src/cli/main.js')
 const ECHO = path.join(import.meta.dirname, 'echo-member.mjs')
 const RUNTIME = ['bun', 'deno', 'node'].find(name => process.versions[name])
 const STEP_MS_MAX = 120_000
-/** For two members in two seconds. They need 100 to 200. A timer that polls needs thousands, and a busy loop far more. */
+/** For two members in two seconds. They need 50 to 200. A timer that polls needs thousands, and a busy loop far more. */
 const IDLE_WAKE_UPS_MAX = 800
 const port = randomInt(20_000, 32_000)
 const flags = ['--interface', '127.0.0.1', '--port', `${port}`]
@@ -34,9 +34,14 @@ async function tutti(args, input = '') {
 
 const openPort = () => openUdpNetwork({ interface: '127.0.0.1', port: 0, peers: [] })
 
-/** Turns of the event loop. Bun and Deno do not count them, so there it is how often a thread has gone to sleep. */
-const wakeUps = () =>
-  performance.nodeTiming?.uvMetricsInfo?.loopCount ?? process.resourceUsage().voluntaryContextSwitches
+/** How often the main thread has gone to sleep. The collector's threads are left out: a larger machine has more. */
+function sleeps() {
+  const status = readFileSync(`/proc/self/task/${process.pid}/status`, 'utf8')
+  return Number(/^voluntary_ctxt_switches:\s*(\d+)/m.exec(status)[1])
+}
+
+/** Turns of the event loop. Bun and Deno do not count them, so this step needs Linux there. */
+const wakeUps = () => performance.nodeTiming?.uvMetricsInfo?.loopCount ?? sleeps()
 
 const STEPS = {
   async 'an idle member sleeps between its packets'() {
