@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import {
+  fstatSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -147,17 +148,24 @@ describe('a store', () => {
     expect(await store('new', metaOf('new'))).toMatchObject({ isNew: true })
   })
 
-  test('waits for a slow disk behind a large cache, for longer than the timeout', async () => {
+  test.each([
+    ['its own step', 0],
+    ['the next step too, every other time', 262_144],
+  ])('waits for a slow disk behind a large cache, where a sync flushes %s', async (_, aheadBytes) => {
     const methods = await fakeDisk()
+    const text = 'x'.repeat(2_000_000)
+    let syncs = 0
     let syncedBytes = 0
     for (const method of ['sync', 'datasync'] as const)
       vi.spyOn(methods, method).mockImplementation(async function (this: FileHandle) {
-        const bytes = Math.max(0, (await this.stat()).size - syncedBytes)
+        const end = Math.min(text.length, fstatSync(this.fd).size + (++syncs % 2) * aheadBytes)
+        const bytes = Math.max(0, end - syncedBytes)
         syncedBytes += bytes
+        // The watchdog begins to count once the call has returned.
+        await Promise.resolve()
         // 10 kB/s
         vi.advanceTimersByTime(bytes / 10)
       })
-    const text = 'x'.repeat(2_000_000)
     expect(await store(text, metaOf(text))).toMatchObject({ isNew: true })
     expect(syncedBytes).toBe(text.length)
   })

@@ -21,6 +21,7 @@ export class FileWriter extends Writable {
   readonly #stepMs: number
   #stepBytes = STEP_BYTES_MIN
   #unsyncedBytes = 0
+  #lastBytesPerMs = Infinity
   /** The sync of the previous step, which runs while the current step is written. */
   #syncing = Promise.resolve()
 
@@ -57,7 +58,10 @@ export class FileWriter extends Writable {
   async #sync(bytes: number): Promise<void> {
     const startMs = performance.now()
     await this.#disk.watch(this.#file.datasync())
-    const growth = Math.min(STEP_GROWTH_MAX, this.#stepMs / (performance.now() - startMs))
-    this.#stepBytes = Math.max(STEP_BYTES_MIN, Math.min(STEP_BYTES_MAX, bytes * growth))
+    const bytesPerMs = bytes / (performance.now() - startMs)
+    // A sync looks quick if the previous one has also flushed its bytes. So the slower of the two counts.
+    const fittingBytes = Math.min(bytesPerMs, this.#lastBytesPerMs) * this.#stepMs
+    this.#lastBytesPerMs = bytesPerMs
+    this.#stepBytes = Math.max(STEP_BYTES_MIN, Math.min(STEP_BYTES_MAX, bytes * STEP_GROWTH_MAX, fittingBytes))
   }
 }
