@@ -7,6 +7,8 @@ const BACKOFF = 3
 const PATIENCE_TRIPS = 8
 /** On a LAN, a busy origin needs far longer than its round trip. */
 const PATIENCE_MS_MIN = 30
+/** How long one copy of a packet may take to leave the origin: a full packet on a link of 12 Mbit/s. */
+const COPY_MS = 1
 
 export interface HearsayTiming {
   /** Whether the view is so large that members wait before they send feedback. */
@@ -46,13 +48,16 @@ interface Doubt {
 export class Hearsay {
   /** When the caller must call `tick`. */
   deadlineMs = Number.POSITIVE_INFINITY
+  readonly #copies: number
   readonly #timing: HearsayTiming
   readonly #effects: HearsayEffects
   /** By origin. */
   readonly #doubts = new Map<number, Doubt>()
   readonly #silentOrigins = new Set<number>()
 
-  constructor(timing: HearsayTiming, effects: HearsayEffects) {
+  /** @param copies  how often each packet leaves its origin */
+  constructor(copies: number, timing: HearsayTiming, effects: HearsayEffects) {
+    this.#copies = copies
     this.#timing = timing
     this.#effects = effects
   }
@@ -87,7 +92,8 @@ export class Hearsay {
   /** Returns whether the doubt remains. */
   #pursue(origin: number, doubt: Doubt, nowMs: number): boolean {
     const known = this.#effects.lastOf(origin)
-    if (distance(doubt.last, known) <= 0) return false
+    const missing = distance(doubt.last, known)
+    if (missing <= 0) return false
     const tripMs = this.#timing.toMs(origin)
     if (known !== doubt.known) {
       // While packets arrive, the next ones are probably on their way. In a large view, many members would ask.
@@ -97,7 +103,9 @@ export class Hearsay {
       doubt.dueAtMs = nowMs + (waits ? tripMs : 0)
     }
     if (nowMs < doubt.dueAtMs) return true
-    const endMs = doubt.sinceMs + Math.min(Math.max(PATIENCE_TRIPS * tripMs, PATIENCE_MS_MIN), STATUS_MS)
+    // The answer waits behind the copies for all other members.
+    const queuedMs = missing * this.#copies * COPY_MS
+    const endMs = doubt.sinceMs + Math.min(Math.max(PATIENCE_TRIPS * tripMs, PATIENCE_MS_MIN, queuedMs), STATUS_MS)
     if (nowMs >= endMs) {
       this.#silentOrigins.add(origin)
       this.#effects.onBelieved(origin, doubt.last)

@@ -2,9 +2,9 @@ import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { PacketCensus } from '../../../src/sim/packet-census.js'
-import { ControlReader } from '../../../src/wire/control-codec.js'
-import { CONTROL, HEADER_BYTES, kindOf } from '../../../src/wire/header.js'
+import { HEADER_BYTES } from '../../../src/wire/header.js'
 import { PREFIX_BYTES } from '../../../src/wire/packer.js'
+import { withhold } from './withhold.js'
 
 const PEERS = { peers: ['10.0.0.1'] }
 const SAFE_TOTAL = { order: 'total', safe: true }
@@ -31,23 +31,6 @@ async function lan(size, options = {}, network = {}) {
     return sim.nowMs - startMs
   }
   return { sim, groups, census, timed }
-}
-
-/** Withholds from a member the control frames that `matches` accepts. Returns the list of those frames. */
-function withhold(sim, { self }, matches) {
-  const reader = new ControlReader()
-  const withheld = []
-  let frame = null
-  sim.tap({
-    onSent(_, bytes) {
-      frame = kindOf(bytes, 0) === CONTROL ? reader.read(bytes, 0, { address: '', port: 0 }) : null
-    },
-    withholds: to => to === self.name && frame && matches(frame, withheld.length) && withheld.push(frame) > 0,
-    onMissed() {},
-    onMisdirected() {},
-    onCarried() {},
-  })
-  return withheld
 }
 
 const nextMessage = group => new Promise(resolve => group.once('message', resolve))
@@ -103,7 +86,7 @@ test.each([true, false])('after a burst whose reports are lost, a message leaves
 })
 
 describe('with peers', () => {
-  test.each([3, 9])('nothing is resent while the copies for %i members wait behind a slow link', async size => {
+  test.each([3, 9, 20])('nothing is resent while the copies for %i members wait behind a slow link', async size => {
     const { sim, groups, census } = await lan(size, PEERS)
     sim.shape({ bytesPerMs: 2_500 }, groups[1].self.name)
     await sim.until(groups[1].send(new Uint8Array(60_000), SAFE_TOTAL))
