@@ -11,6 +11,7 @@ const subscription = mutantsOf('integrations/bus/subscription.ts', 'integrations
 const sequencer = mutantsOf('protocol/membership/failure/sequencer-monitor.ts', 'group/slow-sequencer')
 const view = mutantsOf('protocol/membership/installed-view.ts', 'protocol/majority/roll-call')
 const rollCall = mutantsOf('protocol/membership/agreement/roll-call.ts', 'protocol/majority/roll-call')
+const suspicions = mutantsOf('protocol/membership/failure/suspicions.ts', 'protocol/scenarios/lost-reports')
 
 /** Mistakes in naming a sick member, and in sparing the healthy ones. */
 export const sickMutants = [
@@ -23,4 +24,5 @@ export const sickMutants = [
   sequencer('blames the sequencer for its own distance', 'tripMs >= FACTOR *', 'tripMs >= 0 *'),
   view('delays the exclusion of a server (M7)', 'this.#voters.includes(rank) || ', ''),
   rollCall('repeats the rounds of an exclusion (M7)', '++exclusion.rounds > EXCLUSION_ROUNDS_MAX', 'false'),
+  suspicions('leaves a cut-off member to the coordinator (C12)', '>= OVERDUE_MS', '>= Number.POSITIVE_INFINITY'),
 ]

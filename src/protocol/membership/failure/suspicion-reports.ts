@@ -146,8 +146,9 @@ export class SuspicionReports {
       unreachable.length === this.#unreachable.length && unreachable.every((rank, i) => rank === this.#unreachable[i])
     this.#unreachable = unreachable
     if (this.#detector.updateSuspects(nowMs, probe) || !isSame) this.#onSuspectsChanged(nowMs, unanswered.length > 0)
-    const { tooSlow } = this.#streams
-    const slow = this.#removed.size === 0 ? tooSlow : [...tooSlow, ...this.#removed]
+    // The reports of a member that does not hear the coordinator may not reach it (C12 in docs/internals/schedules.md).
+    const cutOff = this.#isFollower ? [] : this.#suspicions.cutOff(nowMs)
+    const slow = [...this.#streams.tooSlow, ...this.#removed, ...cutOff]
     if (slow.length > 0) {
       this.#suspicions.markSlow(slow, nowMs)
       if (nowMs >= this.#slowUntilMs) this.#timer.restart(nowMs)

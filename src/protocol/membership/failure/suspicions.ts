@@ -4,6 +4,8 @@ import type { Electorate } from '../../paxos/quorum.js'
 const PAIR_MS = 1_500
 /** A suspicion this old is unlikely to be transient. Several more reports follow before PAIR_MS. */
 const LASTING_MS = PAIR_MS / 3
+/** A coordinator that has not acted on a suspicion this old probably misses the reports. */
+const OVERDUE_MS = PAIR_MS + LASTING_MS
 /** How long a member can report that it hears from no quorum before it is excluded. */
 const DEAF_MS = 300
 /** How long a suspicion counts after its last report. After that, its reporter has withdrawn it or has failed. */
@@ -117,6 +119,15 @@ export class Suspicions {
       for (const rank of this.#slowUntilMs.keys()) excluded.add(rank)
     }
     return excluded
+  }
+
+  /** Ranks of the members that the coordinator should have excluded by now, because they do not hear it. */
+  cutOff(nowMs: number): number[] {
+    if (this.isSteady || !this.hasQuorum) return []
+    const excluded = this.excludable(nowMs)
+    if (!this.#electorate.isQuorum(rank => !excluded.has(rank))) return []
+    const coordinator = this.#electorate.acceptors.find(rank => !excluded.has(rank))!
+    return [...excluded].filter(rank => nowMs - (this.#since.get(rank)?.get(coordinator) ?? nowMs) >= OVERDUE_MS)
   }
 
   /** Whether this member, or another one besides `proposer`, has its own reason to exclude `rank`. */
