@@ -61,13 +61,15 @@ test.each([
   ['overload', 'the calls of two timeouts', i => i >= 40 && i < 65, ['request-overload']],
   ['overload', 'the last 35 %', i => i >= 65, ['request-overload']],
   ['overload', 'the last quarter', i => i >= 75, ['request-overload']],
+  ['overload', 'the calls of two timeouts, with slow handlers', i => i >= 40 && i < 65, [], 20],
+  ['overload', 'a few more calls, with slow handlers', i => i >= 40 && i < 68, ['request-overload'], 20],
   ['broken worker', 'every fourth', i => i % 4 === 0, []],
   ['broken worker', 'every third', i => i % 3 === 0, ['request-balance']],
-])('a trial of four workers (%s) in which %s of the requests fails', (kind, _, fails, checkers) => {
+])('a trial of four workers (%s) in which %s of the requests fails', (kind, _, fails, checkers, workMs = 0) => {
   const history = Array.from({ length: 100 }, (_, i) => ({
     ...REQUEST,
     calledAtMs: 8 * i,
-    trial: { kind, responders: 4 },
+    trial: { kind, responders: 4, workMs },
     ...(fails(i) ? failed('TIMEOUT', { afterMs: 100 }) : { outcome: { ...TIMES, reply: 'b 1' } }),
   }))
   expect(checkRequests(history as never).map(({ checker }) => checker)).toEqual(checkers)

@@ -27,6 +27,8 @@ export interface HandlerRun {
 export interface Trial {
   readonly kind: 'overload' | 'broken worker' | 'cancellation'
   readonly responders: number
+  /** How long a handler runs. */
+  readonly workMs: number
 }
 
 /** A request by topic, as its caller and the handlers saw it. */

@@ -21,13 +21,14 @@ export async function runTrials(cluster: SimCluster<RequestsApplication>, random
 
   /** Each trial has a bus of its own, so that the caller remembers nothing of the earlier ones. */
   async function run(kind: Trial['kind'], limits: Limits, ms: number, count: number, plan: () => Asked): Promise<void> {
-    const trial: Trial = { kind, responders: workers.length }
     const bus: TopicBus = workers.map(worker => worker.serve(kind, TOPIC, ...limits))[workers.indexOf(caller)]
     const calls: Promise<void>[] = []
     await cluster.sim.run(50)
     const noteEnd = cluster.sim.faults.begin('workload', `${kind}, with the caller ${caller.process.id}`)
     await cluster.work(random, ms, count, () => {
-      calls.push(caller.request({ topic: TOPIC, isCalm: false, trial, ...plan() }, bus))
+      const asked = plan()
+      const trial: Trial = { kind, responders: workers.length, workMs: asked.job.workMs }
+      calls.push(caller.request({ topic: TOPIC, isCalm: false, trial, ...asked }, bus))
     })
     await cluster.sim.until(Promise.all(calls))
     noteEnd()
