@@ -13,7 +13,7 @@ import type { SafeReports } from './safe-reports.js'
  *
  * An announcement can be lost. Its member then lists the stream again in its next Ack, and the next announcement
  * repeats it. If no further packet causes an Ack, the member asks, as `SafeReports` decides: it asks the origins about
- * their streams, and rank 0 about its own.
+ * their streams, and rank 0 about its own. It also repeats its Ack, which may be the one that was lost.
  */
 export class AckAggregator {
   /** At rank 0: some stream may have become stable. */
@@ -32,32 +32,24 @@ export class AckAggregator {
     this.#isMissed = new Uint8Array(options.topology.size)
   }
 
-  /** Reports the streams that are not known to be stable. */
-  report(): void {
-    const { rank: self, out, incoming, stability, contacts, control } = this.#options
+  /**
+   * Reports the streams that are not known to be stable.
+   * @param asks  whether to ask how far this member's own stream is stable. Only rank 0 has the reports on it.
+   */
+  report(asks: boolean): void {
+    const { rank: self, out, incoming, stability, contacts, control, hasQueries } = this.#options
     this.#hasNews = self === 0
     if (self === 0) return
     const unstable = incoming.all.filter(({ rank, window }) => distance(window.received, stability.of(rank)) > 0)
     const origins = unstable.map(({ rank }) => rank)
     const received = origins.map(this.#options.received)
-    if (this.#listsOwnStream) {
+    const listsOwnStream = hasQueries && out.received.min !== out.window.last
+    if (listsOwnStream) {
       origins.push(self)
       // Not the last packet, which would seem lost if this frame overtook it.
       received.push(out.received.min)
     }
-    control(contacts.endpoints[0], { ack: { origins, received } })
-  }
-
-  /** Asks how far this member's own stream is stable. Only rank 0 has the reports on it. */
-  ask(): void {
-    const { rank, out, contacts, control } = this.#options
-    if (rank !== 0 && this.#listsOwnStream)
-      control(contacts.endpoints[0], { ack: { origins: [rank], received: [out.received.min], asks: true } })
-  }
-
-  get #listsOwnStream(): boolean {
-    const { out, hasQueries } = this.#options
-    return hasQueries && out.received.min !== out.window.last
+    control(contacts.endpoints[0], { ack: { origins, received, asks: asks && listsOwnStream } })
   }
 
   /** Returns false if the frame is malformed. */

@@ -155,8 +155,7 @@ export class Reports implements Feedback {
     const { delivery, incoming, contacts, stability, bulkStreams, control } = this.#options
     const safe = this.#safe
     const isSafeReport = safe.pollReport(delivery.hasSafeNews, delivery.awaitsStability, nowMs)
-    if (safe.asks) this.#aggregator?.ask()
-    else if (isSafeReport) this.#aggregator?.report()
+    if (isSafeReport) this.#aggregator?.report(safe.asks)
     const isSafeDue = isSafeReport && (safe.asks || !(this.#isPiggybacked || this.#aggregator))
     delivery.onSafeReported()
     this.#isPiggybacked = false

@@ -60,6 +60,16 @@ describe.each([
   })
 })
 
+test('a lost report to the sequencer is repeated, and does not wait for the requests of all others', async () => {
+  const { sim, groups, timed } = await lan(5)
+  const [sequencer, , lossy, paused, sender] = groups
+  withhold(sim, sequencer, isHeartbeat)
+  sim.at(sim.nowMs + 1, sim.cut(lossy.self.name, sequencer.self.name))
+  sim.at(sim.nowMs + 1, () => sim.pause(paused.self.name, 200))
+  void sender.send('lone', { safe: true })
+  expect(await timed(nextMessage(sender))).toBeLessThan(10)
+})
+
 test.each([
   [3, 'causal', 2],
   [5, 'causal', 2],

@@ -13,7 +13,8 @@ const mutant = (name, file, find, replace) => ({
 
 /** Mistakes that cost a stable group time or bytes. */
 export const delayMutants = [
-  mutant('never asks the sequencer', 'view/reports.ts', 'this.#aggregator?.ask()', 'void 0'),
+  mutant('never asks the sequencer', 'view/reports.ts', 'report(safe.asks)', 'report(false)'),
+  mutant('never repeats a report', 'view/reports.ts', 'if (isSafeReport) this', 'if (isSafeReport && !safe.asks) this'),
   mutant('never repeats an announcement', 'view/ack-aggregator.ts', ' || this.#isMissed[origin]', ''),
   mutant('lets no follower ask', SECTIONS, 'this.#options.hasQueries &&', 'false &&'),
   mutant('lets a feed postpone the request', SECTIONS, 'safeDelivered > this.#safeDelivered', 'delivery.hasSafeNews'),
