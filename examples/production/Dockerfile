@@ -6,7 +6,7 @@ RUN npm ci --omit=dev --ignore-scripts
 COPY server.mjs ./
 
 # The log goes here. Mount a volume on this folder, and the secret on /app/secret.
-RUN mkdir data && chown node:node data
+RUN install -d -m 700 -o node -g node data
 USER node
 
 # Node.js runs without a shell or npm in between, so that it receives SIGTERM.

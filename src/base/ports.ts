@@ -242,6 +242,11 @@ export interface LogHandler {
   /** A read has met a damaged or missing file, and rejects with this error. The log can still be written. */
   damaged?(error: TuttiError): void
   /**
+   * @internal Another program has deleted, replaced or truncated a file. The log can still be written. Without this
+   *   method, the port does not look for that.
+   */
+  lost?(error: TuttiError): void
+  /**
    * The log cannot be written any more. This is final, because the system may have dropped data that it could not
    * write.
    */
@@ -281,6 +286,8 @@ export interface LogPort {
   readonly checkpoints: readonly number[]
   /** Bytes after the last complete block that were removed when the log was opened. A crash leaves such a torn tail. */
   readonly cutBytes: number
+  /** @internal The files in the log's directory that look like rotated copies of its files. */
+  readonly rotated?: readonly string[]
   /** Present if the log is too damaged to open. Only `remains`, `renew` and `close` work then. */
   readonly damage?: TuttiError
   /** Called once, before the first `append`. */

@@ -457,6 +457,7 @@ export class Group extends Messenger<GroupEvents> {
       disk: this.#disk,
       onDrop: watchStrangers(options, this.#ports, this.#mismatches),
       onLogDamage: error => this.#services.crashTolerant?.healer?.onDamage(error) ?? false,
+      onLogLoss: error => this.#services.crashTolerant?.healer?.onLoss(error) ?? false,
       onDamagedLogInTheWay: outcome => warnOfDamagedLog(this.#diagnostics, outcome),
       onLogError: error => this.#close(error),
     }

@@ -3,7 +3,9 @@ import { TuttiError } from '../base/errors.js'
 import type { Ports } from '../base/ports.js'
 import { warnOfIgnoredOption } from '../base/unknown-options.js'
 import type { PersistentState } from '../log/persistent-state.js'
+import { ROTATION_REMEDY } from '../log/rotated-files.js'
 import type { JoinOptions } from '../runtime/join-options.js'
+import { warn } from '../runtime/logger.js'
 import { type CheckedOptions, checkOptions, checkRoomForSeal } from '../runtime/options.js'
 import type { openByzantineMode } from './byzantine.js'
 import { CrashTolerantMode, openLoggedMode } from './crash-tolerant.js'
@@ -53,6 +55,7 @@ export async function openChecked(
   let mode: Mode
   try {
     checkRoomForSeal(options, ports)
+    warnOfRotation(options, ports.log?.rotated)
     if (options.byzantine !== undefined) mode = await (openByzantine ?? (await importByzantineMode()))(options, ports)
     else
       mode =
@@ -79,6 +82,13 @@ export async function openChecked(
 
 const importByzantineMode = async (): Promise<typeof openByzantineMode> =>
   (await import('./byzantine.js')).openByzantineMode
+
+function warnOfRotation(options: CheckedOptions, [first, ...more]: readonly string[] = []): void {
+  if (first === undefined) return
+  const files = more.length === 0 ? first : `${first} and ${more.length} more such files`
+  const problem = `${options.log?.dir ?? "the log's directory"} has ${files}, so a job seems to rotate the files there`
+  warn(options, 'TUTTI_LOG_ROTATED', `${problem}. ${ROTATION_REMEDY} Then delete the rotated copies`)
+}
 
 const salvaged = (dir = 'DIR') =>
   new TuttiError(

@@ -13,9 +13,11 @@ import {
   naming,
   type StartTimer,
 } from './disk.js'
+import { FileWatch, type WatchedFile, type WatchedLog } from './file-watch.js'
 import { LogWriter, type WriterSettings } from './log-writer.js'
 import { remainsOf } from './remains.js'
 import { saveRemoved } from './removed-files.js'
+import { missingSegment, ROTATION_REMEDY } from './rotated-files.js'
 import { type LogFault, type LogScan, type Segment, scanLog } from './scan.js'
 import { BYZANTINE_LOG_VERSION, FILE_HEADER_BYTES, fileName, LOG_VERSION } from './segment.js'
 import { createFile, type LogIdentity, SegmentFiles } from './segment-files.js'
@@ -27,6 +29,7 @@ export const SEGMENT_BYTES = 67_108_864
 const UNREADABLE_CODES = ['ENOENT', 'EIO']
 
 type Renew = NonNullable<LogPort['renew']>
+type StartWatch = (log: WatchedLog) => FileWatch
 
 export interface LogSettings extends WriterSettings {
   /** Name of the group. */
@@ -70,7 +73,9 @@ export async function openLog(directory: Disk, timer: StartTimer, settings: LogS
   let scan: LogScan
   try {
     scan = await naming(disk, '', () => scanLog(disk, ({ records }) => settings.visit?.(records), settings.group))
-    if (scan.fault?.isTorn === false) throw corrupt(disk, scan.fault)
+    const fault =
+      missingSegment(disk.path, scan.rotated, scan) ?? (scan.fault?.isTorn === false && corrupt(disk, scan.fault))
+    if (fault) throw fault
   } catch (error) {
     const damage = asDamage(disk, error)
     if (!isDamage(damage) || !settings.toleratesDamage) throw damage
@@ -82,7 +87,8 @@ export async function openLog(directory: Disk, timer: StartTimer, settings: LogS
   const file = await naming(disk, '', () => repair(disk, scan, segments, identity))
   const files = new SegmentFiles(disk, identity, settings.segmentBytes ?? SEGMENT_BYTES, segments, file)
   const writer = new LogWriter(disk, files, timer, settings, identity.salt, scan.last)
-  return new DiskLog(disk, files, writer, identity, scan, renew)
+  // The watch does not use the timed disk, so that an idle member starts no further timers.
+  return new DiskLog(disk, files, writer, identity, scan, renew, log => new FileWatch(directory, timer, log))
 }
 
 /** Returns the error of a failed read, as ERR_TUTTI_LOG_CORRUPT if it shows that data is lost. */
@@ -147,7 +153,8 @@ async function repair(disk: Disk, scan: LogScan, segments: Segment[], identity: 
 
 class DiskLog implements LogPort {
   readonly cutBytes: number
-  readonly #disk: Disk
+  readonly rotated: readonly string[]
+  readonly #disk: TimedDisk
   readonly #files: SegmentFiles
   readonly #writer: LogWriter
   readonly #identity: LogIdentity
@@ -155,10 +162,21 @@ class DiskLog implements LogPort {
   #releasedTo = 0
   #releasing = Promise.resolve()
   readonly #renew: Renew
+  readonly #startWatch: StartWatch
+  #watch: FileWatch | undefined
   #handler: LogHandler | undefined
   #closing: Promise<void> | undefined
 
-  constructor(disk: Disk, files: SegmentFiles, writer: LogWriter, identity: LogIdentity, scan: LogScan, renew: Renew) {
+  constructor(
+    disk: TimedDisk,
+    files: SegmentFiles,
+    writer: LogWriter,
+    identity: LogIdentity,
+    scan: LogScan,
+    renew: Renew,
+    startWatch: StartWatch,
+  ) {
+    this.#startWatch = startWatch
     this.#renew = renew
     this.#disk = disk
     this.#files = files
@@ -166,6 +184,7 @@ class DiskLog implements LogPort {
     this.#identity = identity
     this.#checkpoints = scan.checkpoints
     this.cutBytes = scan.fault?.bytes ?? 0
+    this.rotated = scan.rotated.map(({ name }) => name)
   }
 
   get last(): number {
@@ -180,6 +199,24 @@ class DiskLog implements LogPort {
     invariant(this.#handler === undefined, 'a log is started once')
     this.#handler = handler
     this.#writer.start(handler)
+    if (handler.lost === undefined) return
+    this.#watch = this.#startWatch({
+      files: () => this.#neededFiles(),
+      lastHeader: () => this.#files.lastHeader,
+      onLost: (name, loss) => {
+        if (name === this.#files.lastHeader.name) this.#writer.abandonSegment()
+        const problem = `Another program has ${loss} ${this.#disk.path}/${name}. ${ROTATION_REMEDY}`
+        handler.lost!(new TuttiError('ERR_TUTTI_LOG_CORRUPT', `${problem} ${damageRemedy(this.#disk.path)}`))
+      },
+    })
+  }
+
+  /** The newest checkpoint, and the segments that have not been released. */
+  #neededFiles(): WatchedFile[] {
+    const { segments } = this.#files
+    const names = this.#checkpoints.slice(-1).map(upTo => fileName('checkpoint', upTo))
+    const kept = segments.filter((_, i) => i === segments.length - 1 || segments[i + 1].first > this.#releasedTo + 1)
+    return [...names.map(name => ({ name, bytes: FILE_HEADER_BYTES })), ...kept.map(segment => ({ ...segment }))]
   }
 
   append(entries: readonly LogEntry[], sync: boolean): number {
@@ -276,7 +313,9 @@ class DiskLog implements LogPort {
   }
 
   #closeFiles(): Promise<void> {
-    this.#closing ??= this.#releasing.then(() => this.#writer.close())
+    this.#closing ??= Promise.all([this.#releasing, this.#watch && this.#disk.time(this.#watch.close())]).then(() =>
+      this.#writer.close(),
+    )
     return this.#closing
   }
 

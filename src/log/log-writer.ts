@@ -128,6 +128,13 @@ export class LogWriter {
     return done
   }
 
+  /** Continues in a new segment at once. It also shows the next start that records are missing before it. */
+  abandonSegment(): void {
+    this.#files.abandonSegment()
+    this.#isMarkDue = true
+    this.#write()
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true
     this.#cancelInterval?.()

@@ -3,6 +3,7 @@ import { type Block, validBlocks } from './block.js'
 import { blocksIn } from './block-reader.js'
 import type { Disk } from './disk.js'
 import { REMOVED_DRAFT } from './removed-files.js'
+import { type RotatedFile, rotatedFiles } from './rotated-files.js'
 import { decodeFileHeader, FILE_HEADER_BYTES, type FileHeader, fileName, LOG_VERSION_MAX, numberIn } from './segment.js'
 
 /** A segment, up to the end of its last good block. */
@@ -35,6 +36,7 @@ export interface LogScan {
   readonly fault: LogFault | undefined
   /** Files that the log does not need: later segments after a fault, and unfinished checkpoints. */
   readonly surplus: readonly string[]
+  readonly rotated: readonly RotatedFile[]
 }
 
 /**
@@ -90,7 +92,7 @@ export async function scanLog(disk: Disk, visit: (block: Block) => void, group?:
     (name.endsWith('.tmp') && numberIn('checkpoint', name.slice(0, -'.tmp'.length)) !== undefined) ||
     (numberIn('segment', name) !== undefined && !kept.has(name))
   const surplus = entries.map(({ name }) => name).filter(isSurplus)
-  return { header, segments, checkpoints, last: next - 1, fault, surplus }
+  return { header, segments, checkpoints, last: next - 1, fault, surplus, rotated: rotatedFiles(entries) }
 }
 
 /**

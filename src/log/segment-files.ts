@@ -1,5 +1,6 @@
 import { BLOCK_HEADER_BYTES, type EncodedBlock } from './block.js'
 import { type Disk, type DiskFile, isFullError, logError, naming } from './disk.js'
+import type { HeaderPlace } from './file-watch.js'
 import type { Segment } from './scan.js'
 import { encodeFileHeader, FILE_HEADER_BYTES, type FileKind, fileName } from './segment.js'
 
@@ -34,6 +35,10 @@ export class SegmentFiles {
   /** Full segments, open until their sync. */
   readonly #full: OpenFile[] = []
   #isEnding = false
+  /** The file of the current segment is lost, so any further block begins a new one. */
+  #isAbandoned = false
+  /** The offset of the last header in the current segment. */
+  #lastHeaderAt = 0
   /** The block of which a failed write may have left a part. Only the same block, in the same place, covers that. */
   #torn: EncodedBlock | undefined
   #onSync: (() => void) | undefined
@@ -62,6 +67,14 @@ export class SegmentFiles {
     this.#isEnding = this.segments.at(-1)!.bytes >= SEGMENT_BYTES_MIN
   }
 
+  get lastHeader(): HeaderPlace {
+    return { name: this.#current.name, at: this.#lastHeaderAt }
+  }
+
+  abandonSegment(): void {
+    this.#isAbandoned = true
+  }
+
   /** The next records go into a segment of at least that version. */
   raiseVersion(version: number): void {
     if (version <= this.#identity.version) return
@@ -84,6 +97,7 @@ export class SegmentFiles {
       this.#torn = block
       throw isFullError(error) ? error : logError(this.#disk, segment.name, error)
     }
+    this.#lastHeaderAt = segment.bytes
     segment.bytes += block.bytes
   }
 
@@ -111,7 +125,7 @@ export class SegmentFiles {
     const { bytes, first: begin } = this.segments.at(-1)!
     const isFull = bytes + block.bytes > this.#segmentBytes || (this.#isEnding && block.bytes > BLOCK_HEADER_BYTES)
     const isOutdated = this.#isOutdated && block.bytes > BLOCK_HEADER_BYTES
-    if ((isFull || isOutdated) && first > begin) await this.#roll(first)
+    if ((isFull || isOutdated || this.#isAbandoned) && first > begin) await this.#roll(first)
     else if (isOutdated) await this.#rewriteHeader(first)
   }
 
@@ -119,9 +133,10 @@ export class SegmentFiles {
   async #rewriteHeader(first: number): Promise<void> {
     const { name, file } = this.#current
     const identity = this.#identity
+    this.segments.at(-1)!.bytes = FILE_HEADER_BYTES
+    this.#lastHeaderAt = 0
     const emptied = await naming(this.#disk, name, () => this.#disk.open(name, FILE_HEADER_BYTES))
     try {
-      this.segments.at(-1)!.bytes = FILE_HEADER_BYTES
       await naming(this.#disk, name, () => emptied.sync())
       await file.write([encodeFileHeader({ ...identity, kind: 'segment', first })], 0)
       await naming(this.#disk, name, () => emptied.sync())
@@ -142,7 +157,8 @@ export class SegmentFiles {
     const name = fileName('segment', first)
     const identity = this.#identity
     const file = await createFile(this.#disk, name, 'segment', first, identity)
-    this.#isEnding = false
+    this.#isEnding = this.#isAbandoned = false
+    this.#lastHeaderAt = 0
     this.#isOutdated = identity !== this.#identity
     this.#full.push(this.#current)
     this.#current = { name, file }

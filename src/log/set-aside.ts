@@ -1,11 +1,16 @@
 import type { Disk } from './disk.js'
+import { rotatedFiles } from './rotated-files.js'
 import { numbered } from './scan.js'
 
 /** Moves the files of a log to a new folder in its directory, and returns the path of the folder. */
 export async function setAside(disk: Disk, folder: string): Promise<string> {
   const entries = await disk.list()
   // In this sequence a crash leaves a whole log or a damaged one, but none that has forgotten its last votes.
-  for (const { name } of [...numbered(entries, 'segment'), ...numbered(entries, 'checkpoint')]) {
+  for (const { name } of [
+    ...numbered(entries, 'segment'),
+    ...numbered(entries, 'checkpoint'),
+    ...rotatedFiles(entries),
+  ]) {
     await disk.rename(name, `${folder}/${name}`)
     await disk.sync()
   }

@@ -46,6 +46,7 @@ export interface DriverSink {
   readonly disk?: DiskMonitor
   /** See `JournalHost.onDamaged`. */
   onLogDamage?(error: TuttiError): boolean
+  onLogLoss?(error: TuttiError): boolean
   /** See `DamagedLogHandler.report`. */
   onDamagedLogInTheWay?(outcome: DamagedLogOutcome): void
   /** The log cannot be written any more. A member that forgets its votes can harm the group, so it ends now. */
@@ -107,6 +108,7 @@ export class Driver {
       full: isFull => sink.disk?.onFull(isFull),
       stalled: ms => sink.disk?.onStall(ms),
       onDamaged: error => sink.onLogDamage?.(error) ?? false,
+      onLost: error => sink.onLogLoss?.(error) ?? false,
       onDamagedLogInTheWay: outcome => sink.onDamagedLogInTheWay?.(outcome),
       failed: error => sink.onLogError(error),
     })

@@ -40,6 +40,7 @@ export interface JournalHost extends Required<Pick<LogHandler, 'full' | 'stalled
   onProgress(): void
   /** As in `LogHandler`. Returns whether the log will be replaced by that of the others. */
   onDamaged(error: TuttiError): boolean
+  onLost(error: TuttiError): boolean
   /** See `DamagedLogHandler.report`. */
   onDamagedLogInTheWay(outcome: DamagedLogOutcome): void
 }
@@ -129,6 +130,10 @@ export class Journal {
       stalled: ms => host.stalled(ms),
       damaged: error => {
         this.#healsDamage = host.onDamaged(error)
+      },
+      lost: error => {
+        this.#healsDamage = host.onLost(error)
+        if (!this.#healsDamage) host.failed(error)
       },
       failed: error => {
         this.#failure = error

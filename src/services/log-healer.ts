@@ -14,6 +14,8 @@ const SERVERS_MIN = 3
 const SURVEY_MS = 500
 /** A member answers once a second. */
 const REPORT_VALID_MS = 1_800
+/** A job that removes files may have run on the other hosts too. Their servers notice that within this time. */
+const NOTICE_MS = 3_000
 /** How long `join` waits for the others. */
 export const HEALING_WAIT_MS_MAX = 30_000
 
@@ -67,6 +69,8 @@ export class LogHealer {
   readonly #disk: DiskMonitor
   readonly #onError: (error: TuttiError) => void
   #phase: Phase = { is: 'sound' }
+  /** Earlier reports may call a log sound that is not. */
+  #trustedFromMs = 0
   /** By seat: the last report of its server. */
   readonly #reports = new Map<string, { readonly report: MemberReport; readonly atMs: number }>()
 
@@ -98,9 +102,16 @@ export class LogHealer {
     return true
   }
 
+  /** Like `onDamage`, for a file that another program has removed. */
+  onLoss(damage: TuttiError): boolean {
+    if (this.#phase.is === 'sound') this.#trustedFromMs = this.#context.clock.now() + NOTICE_MS
+    return this.onDamage(damage)
+  }
+
   onReport(report: MemberReport): void {
-    if (this.#phase.is === 'sound' || report.seat === undefined) return
-    this.#reports.set(report.seat, { report, atMs: this.#context.clock.now() })
+    const atMs = this.#context.clock.now()
+    if (this.#phase.is === 'sound' || report.seat === undefined || atMs < this.#trustedFromMs) return
+    this.#reports.set(report.seat, { report, atMs })
     this.#review()
   }
 

@@ -26,6 +26,7 @@ import { rejoinMutants } from './rejoin-mutants.mjs'
 import { requestMutants } from './request-mutants.mjs'
 import { restartMutants } from './restart-mutants.mjs'
 import { restoreMutants } from './restore-mutants.mjs'
+import { rotationMutants } from './rotation-mutants.mjs'
 import { scalingMutants } from './scaling-mutants.mjs'
 import { sealMutants } from './seal-mutants.mjs'
 import { seatMutants } from './seat-mutants.mjs'
@@ -65,6 +66,7 @@ export const mutants = [
   ...storageMutants,
   ...leaveMutants,
   ...logMutants,
+  ...rotationMutants,
   ...streamMutants,
   ...seatMutants,
   ...topicMutants,

@@ -155,6 +155,8 @@ export class ByzantineJournal {
         sink.onProgress()
       },
       stalled: ms => sink.stalled(ms),
+      // The next start replaces the log.
+      lost: error => sink.failed(error),
       failed: error => {
         this.#failure = error
         for (const { failed } of this.#unsynced) failed?.(error)

@@ -1,0 +1,137 @@
+import { ReplicatedMap } from 'tutti/map'
+import { describe, expect, test } from 'vitest'
+import { logFilesOf, replaceFile } from '../../../src/sim/damage.js'
+import type { SimDisk } from '../../../src/sim/sim-disk.js'
+import { FORMS, type FormName } from '../../contract/forms.js'
+import { Site } from '../../contract/site.js'
+import { allowWarnings, warningsOf } from '../../warnings/warnings.js'
+
+allowWarnings('TUTTI_LOG_DAMAGED', 'TUTTI_LOG_REPLACED', 'TUTTI_WAITING')
+
+const bytesOf = (disk: SimDisk, file: string) => disk.files.get(file)!.read(0, Infinity)
+const segmentsOf = (disk: SimDisk) => logFilesOf(disk).filter(file => file.endsWith('.log'))
+
+/** What the usual jobs do to a file. */
+const JOBS: Record<string, (disk: SimDisk, file: string) => void> = {
+  rm: (disk, file) => replaceFile(disk, file, undefined),
+  gzip(disk, file) {
+    replaceFile(disk, `${file}.gz`, bytesOf(disk, file))
+    replaceFile(disk, file, undefined)
+  },
+  'logrotate with create'(disk, file) {
+    replaceFile(disk, `${file}.1`, bytesOf(disk, file))
+    replaceFile(disk, file, new Uint8Array())
+  },
+  'logrotate with copytruncate'(disk, file) {
+    replaceFile(disk, `${file}-20270105`, bytesOf(disk, file))
+    disk.files.get(file)!.truncate(0)
+  },
+}
+
+async function stocked(form: FormName, options = {}, count = 3) {
+  const site = new Site(FORMS[form], 1)
+  await site.open(options)
+  const maps = await site.each(group => ReplicatedMap.open(group, 'stock'))
+  for (let i = 0; i < count; i++) await site.until(maps[0].set(`${i}`.padEnd(200), i))
+  await site.run(1_500)
+  const diskOf = (host: string) => site.disk(site.serverOn(host), 'log')
+  const rotate = (hosts: string, job: string) => {
+    for (const host of hosts) for (const file of segmentsOf(diskOf(host))) JOBS[job](diskOf(host), file)
+  }
+  return { site, map: maps[0], diskOf, rotate }
+}
+
+const sizeAt = async (site: Site, host: string) =>
+  (await site.until(ReplicatedMap.open(site.groups[host], 'stock'))).size
+
+describe.each(Object.keys(JOBS))('after %s', job => {
+  test.each([true, false])('a running server notices, and gets a new log (writes follow: %s)', async writes => {
+    const { site, map, diskOf, rotate } = await stocked('logs')
+    rotate('c', job)
+    if (writes) await site.until(map.set('later', 1))
+    await site.run(2_100)
+    expect(await warningsOf('TUTTI_LOG_DAMAGED')).toEqual([expect.stringMatching(/Another program has .*\.log\./)])
+    await site.run(7_000)
+    await site.untilWhole()
+    expect([...diskOf('c').files.keys()].filter(file => /^\d+\.log./.test(file))).toEqual([])
+    site.kill('abc')
+    await site.until(site.boot('bc'))
+    await site.until(site.boot('a'))
+    expect(await sizeAt(site, 'c')).toBe(writes ? 4 : 3)
+  })
+
+  test('servers that have all lost their logs keep serving, and begin no empty group', async () => {
+    const { site, map, rotate } = await stocked('logs')
+    rotate('abc', job)
+    await site.run(10_000)
+    expect(site.all.map(group => group.stats().diskFault)).toEqual(['damaged', 'damaged', 'damaged'])
+    expect([await site.resolves(map.set('later', 1)), await warningsOf('TUTTI_LOG_REPLACED')]).toEqual([true, []])
+    site.kill('abc')
+    await expect(site.until(site.boot('abc'))).rejects.toMatchObject({ code: 'ERR_TUTTI_LOG_CORRUPT' })
+  })
+
+  test('a Byzantine member stops, and gets a new log when it starts again', async () => {
+    const { site, rotate } = await stocked('byzantine')
+    const errors: unknown[] = []
+    site.groups.c.on('error', ({ code }) => errors.push(code))
+    rotate('c', job)
+    await site.run(2_100)
+    expect(errors).toEqual(['ERR_TUTTI_LOG_CORRUPT'])
+    await site.until(site.boot('c'))
+    expect(await sizeAt(site, 'c')).toBe(3)
+  })
+
+  test('a member that cannot get a new log stops', async () => {
+    const { site, rotate } = await stocked('default', { log: { dir: 'log' }, expect: 1, quorumMin: 1 })
+    const errors: string[] = []
+    site.groups.c.on('error', ({ code, message }) => errors.push(`${code}: ${message}`))
+    rotate('c', job)
+    await site.run(2_100)
+    expect(errors).toEqual([expect.stringMatching(/^ERR_TUTTI_LOG_CORRUPT: .*keep log rotation/)])
+    expect(site.groups.a.view.members).toHaveLength(2)
+  })
+})
+
+test('a dedicated server notices the loss of an earlier segment', async () => {
+  const { site, diskOf } = await stocked('serve', {}, 40)
+  const segments = segmentsOf(diskOf('c'))
+  expect(segments.length).toBeGreaterThan(2)
+  JOBS.rm(diskOf('c'), segments[1])
+  await site.run(segments.length * 1_000)
+  expect(await warningsOf('TUTTI_LOG_DAMAGED')).toEqual([expect.stringContaining(`deleted simulated/${segments[1]}`)])
+})
+
+test('a cut in the middle of a segment is noticed, although the next write restores the size', async () => {
+  const { site, map, diskOf } = await stocked('logs')
+  const file = diskOf('c').files.get(segmentsOf(diskOf('c')).at(-1)!)!
+  file.truncate(600)
+  await site.until(map.set('later', 1))
+  await site.run(2_100)
+  expect(await warningsOf('TUTTI_LOG_DAMAGED')).toEqual([expect.stringContaining('truncated or replaced')])
+})
+
+describe('at the start', () => {
+  test.each(Object.keys(JOBS).slice(1))('servers refuse after %s, until their files are restored', async job => {
+    const { site, diskOf, rotate } = await stocked('logs')
+    site.kill('abc')
+    rotate('abc', job)
+    const starts = [...'abc'].map(host => site.boot(host).catch(({ code, message }) => `${code}: ${message}`))
+    const refusal = expect.stringMatching(/^ERR_TUTTI_LOG_CORRUPT: .*0001\.log is missing or empty, .* rotated copy/)
+    expect(await site.until(Promise.all(starts))).toEqual([refusal, refusal, refusal])
+    for (const disk of [...'abc'].map(diskOf))
+      for (const copy of [...disk.files.keys()].filter(file => /\.log./.test(file)))
+        replaceFile(disk, copy.replace(/(?<=\.log).*/, ''), bytesOf(disk, copy))
+    await site.until(site.boot('abc'))
+    expect(await sizeAt(site, 'c')).toBe(3)
+    expect(await warningsOf('TUTTI_LOG_ROTATED')).toEqual(Array(3).fill(expect.stringContaining('0001.log')))
+  })
+
+  test('a log without its last segment does not pass for an older one', async () => {
+    const { site, diskOf } = await stocked('logs', {}, 40)
+    site.kill('c')
+    JOBS.gzip(diskOf('c'), segmentsOf(diskOf('c')).at(-1)!)
+    await site.until(site.boot('c'))
+    expect(await warningsOf('TUTTI_LOG_DAMAGED')).toEqual([expect.stringContaining('rotated copy')])
+    expect(await sizeAt(site, 'c')).toBe(40)
+  })
+})
