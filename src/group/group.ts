@@ -665,6 +665,7 @@ export class Group extends Messenger<GroupEvents> {
       .close(this.#services.close())
       .then(isLogClosed => isLogClosed || this.#lifecycle.close(error ?? logLeftOpen()))
       .then(nextTurn, nextTurn)
+      .then(() => this.#windDown.finish())
       .then(() => {
         if (!this.#lifecycle.hasJoined) this.#ready.reject(error ?? this.#lifecycle.error)
         this.#sends.end()

@@ -20,7 +20,7 @@ import { GroupReadStream } from '../services/streams/read-stream.js'
 import type { GroupWriteStream, StreamOptions } from '../services/streams/write-stream.js'
 import { classOfChannel, TAG_BYTES } from '../wire/channel-tags.js'
 import type { Drains } from './drains.js'
-import { type ChannelEvents, type GroupEvents, Listeners } from './listeners.js'
+import { type ChannelEvents, type FailureOutlet, type GroupEvents, Listeners } from './listeners.js'
 import { type CrashTolerantServices, requireCrashTolerant } from './mode.js'
 
 /** @internal The parts of a member that its group and all of its channels use. */
@@ -38,6 +38,9 @@ export interface Messaging {
 
 /** All messages of a logged group have a final index. Total order is also causal and FIFO. */
 const LOGGED_CLASS = classOf('total', true)
+
+/** See `Listeners.onMessageFailed`. */
+const MESSAGE_EVENTS: readonly unknown[] = ['message', 'batch', 'told', 'request', 'stream']
 
 const NOT_REPLAYED =
   'a member that is down never gets the messages of a channel, even with `durable: true`, because the log does not ' +
@@ -72,9 +75,14 @@ export abstract class Messenger<
     const now = () => this.#messaging.context.clock.now()
     const after = (ms: number, fire: () => void) => this.#messaging.context.driver.after(ms, fire)
     const onBehind = (loop: Reader) => this.#messaging.context.backlogs.onBehind(loop)
+    const failures: FailureOutlet = {
+      isLeaving: () => this.#messaging.context.lifecycle.isLeaving,
+      raise: error => this.raise(error),
+      warn: (code, text) => this.#messaging.context.reporter.warn(code, text),
+    }
     this.#tag = tag
     this.#channelClass = tag === 0 ? 0 : classOfChannel(tag)
-    this.outlet = new Listeners(name, this.#emitter, consume, { now, after, onBehind }, error => this.raise(error))
+    this.outlet = new Listeners(name, this.#emitter, consume, { now, after, onBehind }, failures)
     this.events = new EventQueue(this.outlet)
     this.#watchListeners()
   }
@@ -191,6 +199,7 @@ export abstract class Messenger<
   override [EventEmitter.captureRejectionSymbol](...[error, event, subject]: [Error, ...unknown[]]): void {
     if (subject instanceof Request) subject.fail(error)
     if (subject instanceof GroupReadStream) subject.refuse(error)
+    if (MESSAGE_EVENTS.includes(event)) return this.outlet.onMessageFailed(error)
     if (event !== 'error') return this.outlet.onError(error)
     // An error of the 'error' listener itself stays uncaught, as with any emitter. Another event would call the same
     // listener again.

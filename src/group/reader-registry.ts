@@ -19,7 +19,7 @@ const unhandledBy = ({ unread, isCallback }: Reader): number => unread + (isCall
  * resolved may still be on its way to them, and a reader may be waiting for a reply.
  */
 export class ReaderRegistry {
-  /** False after `giveUp`, or if the process itself waits for its readers once the member has left. */
+  /** False if the process itself waits for its readers once the member has left. */
   areAwaited = true
   readonly #context: MemberContext
   readonly #sources = new Set<() => Iterable<Reader>>()
@@ -50,31 +50,40 @@ export class ReaderRegistry {
 
   /** Resolves when each reader has caught up once, or has stalled. Returns undefined if none is behind. */
   catchUp(): Promise<void> | undefined {
-    if (!this.areAwaited) return undefined
+    this.findBehind()
+    if (this.#behind.size === 0) return undefined
+    return new Promise(resolve => void this.#context.nextTurn().then(() => this.#poll(resolve)))
+  }
+
+  /** Like `catchUp`, for a member that has closed. Its driver has no timers any more, so this uses the clock's. */
+  async finish(untilMs: number): Promise<void> {
+    const { clock } = this.#context
+    this.findBehind()
+    while (this.#pollProgress() && clock.now() < untilMs)
+      await new Promise<void>(resolve => clock.arm(clock.now() + POLL_MS, resolve))
+    this.reportBehind()
+  }
+
+  /** Notes the readers to wait for. They stay noted if their source stops listing them. */
+  findBehind(): void {
+    if (!this.areAwaited) return
     const atMs = this.#context.clock.now()
     for (const reader of this.#all) {
       if (!reader.isBehind || reader === this.#caller || this.#behind.has(reader)) continue
       const isAbandoned = unhandledBy(reader) === 0 && atMs - reader.tookLastAtMs > ABANDONED_MS
       if (!isAbandoned) this.#behind.set(reader, { progress: reader.progress, atMs })
     }
-    if (this.#behind.size === 0) return undefined
-    return new Promise(resolve => void this.#context.nextTurn().then(() => this.#poll(resolve)))
   }
 
-  /** Ends the wait, and warns of the readers that have not caught up. */
-  giveUp(): void {
-    for (const reader of this.#behind.keys()) if (reader.isBehind) this.report(reader)
-    this.#behind.clear()
-    this.areAwaited = false
-  }
-
-  /** Warns that the reader's unhandled messages come too late, if it has any. Each reader gets one warning. */
-  report(reader: Reader): void {
-    const count = this.#reported.has(reader) ? 0 : unhandledBy(reader)
-    if (count === 0) return
-    this.#reported.add(reader)
-    const problem = `this member is leaving with ${count} unhandled message${count > 1 ? 's' : ''} of ${reader.subject}`
-    this.#context.reporter.warn('TUTTI_MESSAGES_DROPPED', `${problem}. ${REMEDY}`)
+  /** Warns of the awaited readers that have unhandled messages. Each reader gets one warning. */
+  reportBehind(): void {
+    for (const reader of this.#behind.keys()) {
+      const count = reader.isBehind && !this.#reported.has(reader) ? unhandledBy(reader) : 0
+      if (count === 0) continue
+      this.#reported.add(reader)
+      const messages = `${count} unhandled message${count > 1 ? 's' : ''} of ${reader.subject}`
+      this.#context.reporter.warn('TUTTI_MESSAGES_DROPPED', `this member is leaving with ${messages}. ${REMEDY}`)
+    }
   }
 
   get #all(): Reader[] {
@@ -82,13 +91,18 @@ export class ReaderRegistry {
   }
 
   #poll(done: () => void): void {
+    if (!this.#pollProgress()) done()
+    // A stalled reader can still catch up while the member waits for other work.
+    if (this.#behind.size > 0) this.#context.driver.after(POLL_MS, () => this.#poll(done))
+  }
+
+  /** Forgets the readers that have caught up. Returns whether one of the others is still getting further. */
+  #pollProgress(): boolean {
     const nowMs = this.#context.clock.now()
     for (const [reader, { progress }] of this.#behind) {
       if (!reader.isBehind) this.#behind.delete(reader)
       else if (reader.progress !== progress) this.#behind.set(reader, { progress: reader.progress, atMs: nowMs })
     }
-    if ([...this.#behind.values()].every(({ atMs }) => nowMs - atMs >= STALL_MS)) done()
-    // A stalled reader can still catch up while the member waits for other work.
-    if (this.#behind.size > 0) this.#context.driver.after(POLL_MS, () => this.#poll(done))
+    return [...this.#behind.values()].some(({ atMs }) => nowMs - atMs < STALL_MS)
   }
 }

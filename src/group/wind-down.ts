@@ -11,13 +11,16 @@ export type WorkEnd = () => Promise<unknown> | undefined
 
 /**
  * The first step of `leave`, in which the member still accepts calls. Work that other members take over is told to stop
- * at once. Meanwhile, the work that only this member can do is allowed to finish.
+ * at once. Meanwhile, the work that only this member can do is allowed to finish. Messages arrive until the
+ * member is out of the view, so the readers get the rest of the time after that.
  */
 export class WindDown {
   readonly readers: ReaderRegistry
   readonly #context: MemberContext
   readonly #stops = new Set<WorkEnd>()
   readonly #finishes = new Set<WorkEnd>([() => this.readers.catchUp()])
+  /** Undefined before `run`. */
+  #deadlineMs: number | undefined
 
   constructor(context: MemberContext) {
     this.#context = context
@@ -38,13 +41,14 @@ export class WindDown {
 
   /** Calls `done` when all work has ended or its time is up. Without any work, it calls `done` at once. */
   run(done: () => void): void {
-    const { lifecycle } = this.#context
+    const { clock, lifecycle } = this.#context
+    this.#deadlineMs = clock.now() + WIND_DOWN_MS_MAX
     lifecycle.stop()
     this.readers.onLeave()
     const finishing = callAll(this.#finishes)
     this.#await(finishing, GRACE_MS_MAX, () => lifecycle.abort())
     this.#await([...finishing, ...callAll(this.#stops)], WIND_DOWN_MS_MAX, () => {
-      this.readers.giveUp()
+      this.readers.reportBehind()
       done()
     })
   }
@@ -52,7 +56,13 @@ export class WindDown {
   /** The member has closed, with or without a call of `run`. */
   close(): void {
     callAll(this.#stops)
-    this.readers.giveUp()
+    // The watchers of a map end with it, and `finish` would not find them.
+    this.readers.findBehind()
+  }
+
+  /** Waits for the readers of a member that has closed after `run`. */
+  finish(): Promise<void> | undefined {
+    return this.#deadlineMs === undefined ? undefined : this.readers.finish(this.#deadlineMs)
   }
 
   #await(work: readonly Promise<unknown>[], msMax: number, then: () => void): void {

@@ -16,7 +16,11 @@ allowWarnings('TUTTI_NO_SIZE')
 
 /** Simulated time in which a member leaves if it waits for nothing. */
 const AT_ONCE_MS = 100
-const unhandled = async () => (await warningsOf('TUTTI_MESSAGES_DROPPED')).map(text => text.match(/with (.*?)\. /)![1])
+const dropped = async (pattern: RegExp) =>
+  (await warningsOf('TUTTI_MESSAGES_DROPPED')).flatMap(text => text.match(pattern)?.[1] ?? [])
+const unhandled = () => dropped(/leaving with (.*?)\. /)
+const failures = () => dropped(/began to leave: (.*)/)
+const wrap = (cause: unknown) => Promise.reject(new Error('no invoice', { cause }))
 
 describe.each(Object.entries(READERS))('a reader of %s', (subject, read) => {
   for (const form of ALL_FORMS)
@@ -39,6 +43,30 @@ describe.each(Object.entries(READERS))('a reader of %s', (subject, read) => {
     await site.feed(1, send)
     expect(await site.sim.until(site.leave())).toBeLessThan(500 + AT_ONCE_MS)
     expect(handled).toBe(1)
+  })
+
+  test('handles the messages that arrive while the member leaves', async () => {
+    const site = await shop()
+    const counts = { begun: 0, handled: 0 }
+    const send = await read(site, async () => {
+      counts.begun++
+      await site.sim.sleep(30).then(() => counts.handled++)
+    })
+    await site.sim.run(200)
+    for (const i of range(10)) void send(i)
+    const atEnd = await site.sim.until(site.leave().then(() => ({ ...counts })))
+    await site.sim.run(1_000)
+    expect(counts.handled).toBeGreaterThan(1)
+    expect(atEnd).toEqual(counts)
+  })
+
+  test('is reported if the messages that arrive while the member leaves take more than 5 s', async () => {
+    const site = await shop()
+    const send = await read(site, () => site.sim.sleep(900))
+    await site.sim.run(200)
+    for (const i of range(10)) void send(i)
+    expect(await site.sim.until(site.leave())).toBeCloseTo(5_000, -2)
+    expect(await unhandled()).toEqual([`${subject.includes('callback') ? 5 : 4} unhandled messages of ${subject}`])
   })
 
   test('is given up after 1 s without progress, with a warning', async () => {
@@ -218,12 +246,11 @@ describe('a subscriber', () => {
     expect(await sim.until(leave())).toBeCloseTo(5_040, -2)
     await sim.run(4_000)
     expect([await unhandled(), errors]).toEqual([["8 unhandled messages of the subscription 'order'"], []])
+    expect(await failures()).toEqual(['this member has left orders, or is leaving'])
   })
 
-  test('loses its lock after 2.5 s with a warning, but its own errors stay errors', async () => {
+  test('loses its lock after 2.5 s with a warning, and each other kind of failure has its own', async () => {
     const { sim, b, busB, feed, leave } = await shop()
-    const errors: unknown[] = []
-    b.on('error', ({ cause }) => errors.push(cause))
     await sim.until(lock(b, 'stock', () => {}))
     busB.subscribe('order', {
       callback: ({ data }) =>
@@ -231,7 +258,43 @@ describe('a subscriber', () => {
     })
     await feed(10)
     await sim.until(leave())
-    expect([await unhandled(), errors]).toEqual([["4 unhandled messages of the subscription 'order'"], ['bug']])
+    expect(await failures()).toEqual([expect.stringContaining('abort'), expect.anything(), "'bug'"])
+  })
+})
+
+describe.each<[string, (shop: Shop, body: () => Promise<unknown>) => () => Promise<unknown>]>([
+  [
+    'a callback',
+    ({ busA, busB }, callback) => busB.subscribe('order', { callback }) && (() => busA.publish('order', 1)),
+  ],
+  ['a plain subscriber', ({ busA, busB }, body) => busB.subscribe('order', body) && (() => busA.publish('order', 1))],
+  ['a message listener', ({ a, b }, body) => b.on('message', body) && (() => a.send('order'))],
+  ['a told listener', ({ a, b }, body) => b.on('told', body) && (() => a.tell('b', 'order'))],
+])('the failure of %s', (_, listen) => {
+  async function errorsOf(body: (site: Shop) => Promise<unknown>, leaves: boolean): Promise<unknown[]> {
+    const site = await shop()
+    const errors: unknown[] = []
+    site.b.on('error', ({ code }) => errors.push(code))
+    site.busA.respond('invoice', () => site.sim.sleep(4_000))
+    await site.feed(
+      1,
+      listen(site, () => body(site)),
+    )
+    if (leaves) await site.sim.until(site.leave())
+    await site.sim.run(5_000)
+    return errors
+  }
+
+  test.each<[string, (site: Shop) => Promise<unknown>]>([
+    ['awaits a request', ({ busB }) => busB.request('invoice')],
+    ['wraps an error', ({ sim, b }) => sim.sleep(3_000).then(() => b.send('done').catch(wrap))],
+    ['responds', ({ sim, busB }) => sim.sleep(3_000).then(() => busB.respond('late', () => 1))],
+  ])('that %s is a warning once the member leaves', async (_, body) => {
+    expect([await errorsOf(body, true), await failures()]).toEqual([[], [expect.any(String)]])
+  })
+
+  test('is an error before that', async () => {
+    expect(await errorsOf(() => Promise.reject('bug'), false)).toEqual(['ERR_TUTTI_LISTENER'])
   })
 })
 

@@ -82,6 +82,8 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
   #pause: Promise<void> | undefined
   #isIterated = false
   #isEnded = false
+  /** The reader has reached the end, or has given up the rest. */
+  #isRead = false
   /** Thrown once, after the unread events. */
   #error: Error | undefined
 
@@ -101,7 +103,7 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
   }
 
   get isBehind(): boolean {
-    return this.#isIterated && this.progress > 0 && (this.#isEnded ? this.#count > 0 : this.#readers.length === 0)
+    return this.isBusy && !this.#isRead
   }
 
   get unread(): number {
@@ -159,6 +161,7 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
       return Promise.resolve(this.#handOut(unread.change))
     }
     if (this.#isEnded) {
+      this.#isRead = true
       const error = this.#error
       this.#error = undefined
       return error === undefined ? Promise.resolve(DONE) : Promise.reject(error)
@@ -185,6 +188,7 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
 
   #stop(error?: Error): void {
     while (this.#first !== undefined) this.#remove(this.#first)
+    this.#isRead = true
     this.#error = undefined
     this.end(error)
   }
