@@ -1,4 +1,5 @@
 import type { AsyncScope } from '../base/async-scope.js'
+import { THIS_COPY } from '../base/foreign-group.js'
 import type { ClockPort } from '../base/ports.js'
 import type { MemberReport } from '../base/types.js'
 import type { MemberContext, Reporter } from '../runtime/context.js'
@@ -10,6 +11,7 @@ import type { UnreadMonitor } from '../runtime/unread/monitor.js'
 import type { ReadAhead } from '../runtime/unread/read-ahead.js'
 import type { Waiting } from '../runtime/wait-monitor.js'
 import type { Durability } from '../services/durability.js'
+import { MAP_MACHINE, mapMachine } from '../services/machines/map.js'
 import type { MemoryBudget } from '../services/memory/budget.js'
 import type { StateCallOptions, Verification } from '../services/replica/directory/administration.js'
 import type { ReplicaManager } from '../services/replica/manager.js'
@@ -29,6 +31,8 @@ import type { WindDown, WorkEnd } from './wind-down.js'
  * src/sim/abilities.ts before you rename one.
  */
 export class GroupInternals {
+  /** The copy of tutti that has joined the group. */
+  readonly copy = THIS_COPY
   /** Whether the installed view has `partition: 'continue'`, regardless of this member's option. The group sets it. */
   continuesApart = false
   /** Called whenever this member has to give up its locks for lack of a quorum. The lock recipe sets it. */
@@ -127,7 +131,7 @@ export class GroupInternals {
     return this.#windDown.addFinish(finish)
   }
 
-  get readers(): Pick<ReaderRegistry, 'add' | 'report' | 'areAwaited'> {
+  get readers(): Pick<ReaderRegistry, 'add' | 'areAwaited'> {
     return this.#windDown.readers
   }
 
@@ -147,6 +151,11 @@ export class GroupInternals {
   /** Reports `remedy` if `result` takes long, such as the result of the application's callback. */
   watchTask<T>(result: Promise<T>, remedy: string, reason: Waiting['reason'] = 'callback'): Promise<T> {
     return this.#context.tasks.watch(result, remedy, reason)
+  }
+
+  /** For `tutti/map`, which may belong to another copy of tutti. The member recognizes only its own machine. */
+  get mapMachine(): typeof MAP_MACHINE {
+    return this.hasLocks ? mapMachine(this.clock) : MAP_MACHINE
   }
 
   /** False in a Byzantine group. */

@@ -1,6 +1,7 @@
 import mqemitter, { type Message, type MQEmitter } from 'mqemitter'
 import { type Channel, type Message as Delivered, type Group, pack, TuttiError, unpack } from 'tutti'
 import { bound } from '../base/async-scope.js'
+import { warnOfForeignGroup } from '../base/foreign-group.js'
 import { Persistence } from './mqtt/persistence.js'
 import { type ReportFailure, reporter } from './reporter.js'
 
@@ -41,11 +42,13 @@ export class MQEmitterTutti extends LocalEmitter {
     this.#separator = options.separator || '/'
     this.#report = reporter(group)
     this.persistence = new Persistence(group, name, this.#report)
-    const open = (joined: Group): Channel =>
-      joined
+    const open = (joined: Group): Channel => {
+      warnOfForeignGroup(joined)
+      return joined
         .channel(name)
         .on('view', (_, change) => this.persistence.catchUp?.onView(change))
         .on('message', message => this.#deliver(message, message.from.name === joined.self.name))
+    }
     // If the group has already joined, add the listener synchronously, so that no message is missed.
     this.#channel = 'then' in group ? group.then(open) : Promise.resolve(open(group))
     this.#channel.catch(process.emitWarning)

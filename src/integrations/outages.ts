@@ -1,4 +1,5 @@
 import type { Group } from 'tutti'
+import { listenTo } from './shared-listeners.js'
 
 /** The group has no event for an outage that begins while the member has no lease. */
 const POLL_MS = 50
@@ -24,10 +25,10 @@ export function watchOutages(group: Group, began: () => void): () => void {
     hasLease = hasQuorum
     look()
   }
-  group.on('quorum', leaseChanged)
+  const stopListening = listenTo(group, 'quorum', leaseChanged)
   look()
   return () => {
     isOver = true
-    group.off('quorum', leaseChanged)
+    stopListening()
   }
 }

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'
 import { type Group, type Replica, TuttiError } from 'tutti'
+import { warnOfForeignGroup } from '../base/foreign-group.js'
 import { asMs } from '../base/input/quantities.js'
 import { warnOfUnknownOptions } from '../base/unknown-options.js'
 import { RATE_LIMIT_PREFIX } from '../services/machines/adapters.js'
@@ -107,6 +108,7 @@ export class TuttiStore {
 
   async #open(group: Group | Promise<Group>): Promise<Replica<LimitWindows, LimitChange>> {
     const joined = await group
+    warnOfForeignGroup(joined)
     try {
       this.#common = await joined.replicate(RATE_LIMIT_PREFIX + this.prefix, windowsMachine(this.#rules))
     } catch (error) {

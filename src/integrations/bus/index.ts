@@ -3,6 +3,7 @@ import { inspect } from 'node:util'
 import { type Channel, type Group, TuttiError } from 'tutti'
 import { deferred } from '../../base/async.js'
 import { bound } from '../../base/async-scope.js'
+import { warnOfForeignGroup } from '../../base/foreign-group.js'
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import { encodeValue, MESSAGE, withWriter } from '../../services/msgpack/index.js'
 import { OPEN_REQUESTS_MAX } from '../../services/requests/limit.js'
@@ -23,7 +24,6 @@ import { checkPattern, checkRequestTopic, checkRetainedTopic, hasWildcard } from
 import { TopicPublisher } from './publisher.js'
 import { type Audience, Receiver } from './receiver.js'
 import { requestFrame } from './requests/codec.js'
-import { isAbort } from './requests/failure.js'
 import { LateFailures } from './requests/late-failures.js'
 import { Requester, requestAfterJoin, TIMEOUT_MS } from './requests/requester.js'
 import { TopicResponder } from './requests/responder.js'
@@ -298,6 +298,7 @@ export class TopicBus<
   }
 
   #open(group: Group, name: string): void {
+    warnOfForeignGroup(group)
     group.internals.scope.adopt(this)
     group.internals.onRequestLimit(this.#openRequestsMax)
     this.#receiver = Receiver.of(group.channel(name))
@@ -392,22 +393,13 @@ export class TopicBus<
           const result = callback(message)
           if (result !== undefined) await result
         } catch (error) {
-          this.#onCallbackFailed(subscription, error)
+          this.#receiver!.channel.outlet.onMessageFailed(error, subscription.subject)
         }
       }
     } catch (error) {
       // An abort is the application's own wish, and a failed `join` has been reported.
       if (this.#ended === undefined && !hasCode(error, 'ERR_TUTTI_ABORTED')) this.#report('bus.subscribe', error)
     }
-  }
-
-  /** Messages arrive until the member is out of the view, and a graceful shutdown must not end with a crash. */
-  #onCallbackFailed(subscription: TopicSubscription, error: unknown): void {
-    const { group, outlet } = this.#receiver!.channel
-    const { signal, internals } = group
-    const isCutShort = signal.aborted && (hasCode(error, 'ERR_TUTTI_LEFT') || isAbort(error, signal.reason))
-    if (isCutShort && internals.lifecycle.isLeaving) internals.readers.report(subscription)
-    else outlet.onError(error)
   }
 
   #warnOfWildcard(topic: string): void {

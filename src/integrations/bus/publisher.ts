@@ -5,6 +5,7 @@ import { Fifo } from '../../runtime/fifo.js'
 import type { RetainedValue, TopicChange } from '../../services/machines/topics.js'
 import { watchOutages } from '../outages.js'
 import { isLost, type ReportFailure } from '../reporter.js'
+import { listenTo } from '../shared-listeners.js'
 import { QUEUE_BYTES_MAX, QueueRoom } from './queue-room.js'
 import type { Receiver } from './receiver.js'
 
@@ -51,7 +52,7 @@ export class TopicPublisher {
   #calls = 0
   /** Undefined while the member is joining. */
   #receiver: Receiver | undefined
-  #unwatchOutages: (() => void) | undefined
+  #unwatch: readonly (() => void)[] = []
   /** The view in which the last conflict was reported. */
   #warnedIn: View | undefined
   #closed: (() => void) | undefined
@@ -64,8 +65,7 @@ export class TopicPublisher {
   onJoined(receiver: Receiver): void {
     const { group } = receiver.channel
     this.#receiver = receiver
-    group.on('blocked', this.#onBlocked)
-    this.#unwatchOutages = watchOutages(group, this.#onOutage)
+    this.#unwatch = [listenTo(group, 'blocked', this.#onBlocked), watchOutages(group, this.#onOutage)]
     this.flush()
     if (!group.internals.reachesQuorum) this.#endWaits()
   }
@@ -161,8 +161,7 @@ export class TopicPublisher {
     if (closed === undefined || this.#calls > 0) return
     if (this.#receiver?.retention?.pollUnsettled()) return
     this.#closed = undefined
-    this.#receiver?.channel.group.off('blocked', this.#onBlocked)
-    this.#unwatchOutages?.()
+    for (const unwatch of this.#unwatch) unwatch()
     closed()
   }
 

@@ -5,6 +5,7 @@
 //   yields:    a=1 (retained),          b=2, c=1,                        a=2
 //
 // Later changes reach it as messages, so it sees no gaps and no duplicates.
+
 import type { Channel, Message, View, ViewChange } from 'tutti'
 import { type RelayListener, StateRelay } from '../../group/state-relay.js'
 import { Fifo } from '../../runtime/fifo.js'
@@ -15,6 +16,7 @@ import {
   TOPICS_PREFIX,
   type TopicChange,
 } from '../../services/machines/topics.js'
+import { listenTo } from '../shared-listeners.js'
 import { bytesOf, dataOf, type Publication } from './backlog.js'
 import { RetainedConflicts } from './conflicts.js'
 import { LoopRequests } from './loop-requests.js'
@@ -49,6 +51,7 @@ export class Receiver {
   readonly retention: Retention | undefined
   readonly conflicts: RetainedConflicts
   readonly requests: LoopRequests
+  readonly #stopListening: () => void
   readonly #forgetReaders: () => void
   #audiences: readonly Audience[] = []
   /** The retained publications in the channel's queue. */
@@ -94,7 +97,7 @@ export class Receiver {
     })
     channel.on('view', (view, change) => this.#onView(view, change))
     channel.on('message', message => this.#receive(message))
-    channel.group.on('left', this.#onLeft)
+    this.#stopListening = listenTo(channel.group, 'left', this.#onLeft)
     this.#forgetReaders = channel.group.internals.readers.add(() => this.#subscriptions)
   }
 
@@ -107,7 +110,7 @@ export class Receiver {
     if (!this.#audiences.includes(audience)) return
     this.#audiences = this.#audiences.filter(each => each !== audience)
     if (this.#audiences.length > 0) return
-    this.channel.group.off('left', this.#onLeft)
+    this.#stopListening()
     this.#forgetReaders()
     this.channel.close()
     this.retention?.close()
@@ -194,9 +197,9 @@ export class Receiver {
     for (const subscriber of subscribers) {
       try {
         const result = subscriber(data, bytesOf(publication)) as PromiseLike<unknown> | undefined
-        if (typeof result?.then === 'function') result.then(undefined, error => outlet.onError(error))
+        if (typeof result?.then === 'function') result.then(undefined, error => outlet.onMessageFailed(error))
       } catch (error) {
-        outlet.onError(error)
+        outlet.onMessageFailed(error)
       }
     }
   }

@@ -2,10 +2,12 @@ import { EventEmitter, once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Channel, type Group, type Message, type Replica, TuttiError } from 'tutti'
 import { onAbort } from '../../base/async.js'
+import { warnOfForeignGroup } from '../../base/foreign-group.js'
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
 import { APPROXIMATE, EXPORT_PREFIX, FOLLOWS } from '../../services/machines/contract.js'
 import { channelTag } from '../../wire/channel-tags.js'
+import { listenTo } from '../shared-listeners.js'
 import { ExportBacklog, type Exported } from './backlog.js'
 import type { ExportStream } from './stream.js'
 
@@ -127,22 +129,20 @@ export class Export extends EventEmitter<ExportEvents> {
 
   async #open(source: Group | Channel): Promise<void> {
     const group = 'group' in source ? source.group : source
+    warnOfForeignGroup(group)
     const receive = (message: Message<'message'>) => this.#onMessage(message)
     const lead = () => {
       this.#isPositioned = false
       void this.#write()
     }
-    const close = () => this.close()
     this.#group = group
     this.#hasGroupRestarted = group.internals.trackRestarts()
     group.internals.scope.adopt(this)
-    group.on('left', close)
     source.on('message', receive)
-    group.on('leader', lead)
+    const listening = [listenTo(group, 'left', () => this.close()), listenTo(group, 'leader', lead)]
     this.#close = () => {
       source.off('message', receive)
-      group.off('leader', lead)
-      group.off('left', close)
+      for (const stop of listening) stop()
       this.#progress?.close()
     }
     if (this.#isClosed) return this.#close()

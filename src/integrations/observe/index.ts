@@ -1,5 +1,6 @@
 import { type Group, TuttiError } from 'tutti'
 import { checkSignal } from '../../base/async.js'
+import { warnOfForeignGroup } from '../../base/foreign-group.js'
 import { healthText } from '../../base/health.js'
 import { warnOfUnknownOptions } from '../../base/unknown-options.js'
 import { LivePage } from './live-page.js'
@@ -30,6 +31,7 @@ export { type Surveyed, watch } from './watch.js'
 export function observe(group: Group | Promise<Group>): Listener {
   let responses = unavailable('this member has not joined the group yet')
   const begin = (member: Group) => {
+    warnOfForeignGroup(member)
     watchBlocks(member)
     const page = new LivePage(member)
     responses = { ...page.responses, ...responsesOf(member) }

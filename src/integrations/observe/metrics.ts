@@ -1,4 +1,5 @@
 import type { DiskFault, Group, RequestStats, Sending, SendLimit, Stats, UnreadStats } from 'tutti'
+import { warnOfForeignGroup } from '../../base/foreign-group.js'
 
 /** A metric that can be read from any group, with one value for each set of labels. */
 export interface Metric {
@@ -369,6 +370,7 @@ function withoutHistogram(metric: Metric): Metric[] {
 
 function whenJoined(group: Group | Promise<Group>, add: (group: Group) => void): void {
   const begin = (member: Group) => {
+    warnOfForeignGroup(member)
     watchBlocks(member)
     add(member)
   }
