@@ -208,11 +208,12 @@ async function query(
   }
   if (map !== undefined) {
     const name = [MAP_PREFIX + map, map].find(name => name.startsWith(MAP_PREFIX) && has(name))
-    if (name === undefined)
-      throw new TuttiError(
-        'ERR_TUTTI_OPTION',
-        `the group has no map '${map}': \`tutti state ${group.name}\` lists its states`,
-      )
+    if (name === undefined) {
+      const problem = has(map)
+        ? `the state '${map}' is not a map, and this command prints only the entries of maps`
+        : `the group has no map '${map}': \`tutti state ${group.name}\` lists its states`
+      throw new TuttiError('ERR_TUTTI_OPTION', problem)
+    }
     return entryLines(await ReplicatedMap.open(group, name.slice(MAP_PREFIX.length), { signal }), json === true)
   }
   const isHeld = (table: string) => states.some(({ name, holders }) => name === table && holders.length > 0)

@@ -343,11 +343,11 @@ export class Diagnostics implements Reporter {
   }
 
   /** Reports a call that is taking long. If nobody listens, the process prints a warning. */
-  onWaiting(waiting: Waiting): void {
+  onWaiting(waiting: Waiting, label: string = waiting.call): void {
     const { logger, waiting: listener } = this.#options
     const group = this.#group
     const { call, reason, members, remedy } = waiting
-    const text = `${call} waits: ${remedy}`
+    const text = `${label} waits: ${remedy}`
     logger?.warn({ call, reason, members }, text)
     if (listener !== undefined) this.#listeners.safely(() => listener(waiting))
     this.#emit('waiting', waiting)

@@ -27,7 +27,8 @@ export interface Reporter {
   onPossibleLoss(text: string): void
   /** Reports an exception from a listener or another callback of the application. */
   onListenerError(error: unknown): void
-  onWaiting(waiting: Waiting): void
+  /** @param label  see `Pending.label` */
+  onWaiting(waiting: Waiting, label?: string): void
 }
 
 /** What all parts of one member share. */
@@ -66,7 +67,7 @@ export class MemberContext {
     this.clock = clock
     this.reporter = reporter
     this.lifecycle = new Lifecycle(options.group)
-    this.waits = new WaitMonitor(driver, pending, waiting => reporter.onWaiting(waiting))
+    this.waits = new WaitMonitor(driver, pending, (waiting, label) => reporter.onWaiting(waiting, label))
     this.tasks = new TaskMonitor(driver, waiting => reporter.onWaiting(waiting))
     this.budget = new TurnBudget(clock, this.nextTurn)
     this.unread = new UnreadLedger(driver)

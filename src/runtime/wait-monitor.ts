@@ -32,6 +32,8 @@ const POLL_MS = 500
 export interface Pending extends Waiting {
   /** Distinguishes one send from the next, where sends wait one after the other. */
   readonly subject?: object | undefined
+  /** What the warning says is waiting, if that is not `call` itself. */
+  readonly label?: string | undefined
   /** Whether the cause lasts, although no call waits at this moment. */
   readonly lasts?: () => boolean
 }
@@ -40,13 +42,13 @@ export interface Pending extends Waiting {
 export class WaitMonitor {
   readonly #driver: Driver
   readonly #pending: () => Pending | null
-  readonly #report: (waiting: Waiting) => void
+  readonly #report: (waiting: Waiting, label?: string) => void
   #last: Pending | null = null
   #waitedMs = 0
   #reported = ''
 
   /** @param pending  returns the call that waits now; null if none does */
-  constructor(driver: Driver, pending: () => Pending | null, report: (waiting: Waiting) => void) {
+  constructor(driver: Driver, pending: () => Pending | null, report: (waiting: Waiting, label?: string) => void) {
     this.#driver = driver
     this.#pending = pending
     this.#report = report
@@ -62,7 +64,7 @@ export class WaitMonitor {
     const pending = this.#pending() ?? (last?.lasts?.() ? last : null)
     this.#last = pending
     if (pending === null) return
-    const { subject, lasts, ...waiting } = pending
+    const { subject, label, lasts, ...waiting } = pending
     if (pending.call !== last?.call || (subject !== undefined && subject !== last.subject)) {
       this.#waitedMs = 0
       this.#reported = ''
@@ -73,7 +75,7 @@ export class WaitMonitor {
       this.#reported = waiting.remedy
       // The progress of a transfer would otherwise be reported at each poll.
       if (waiting.reason === 'state') this.#waitedMs = 0
-      this.#report(waiting)
+      this.#report(waiting, label)
     }
     this.begin()
   }

@@ -94,6 +94,13 @@ test('tutti state shows one holder for the spellings of a lock, and binary data 
 })
 
 // With the name of a map, no survey uses up the time in which a member with a vote would found the group.
+test('tutti state says that a state machine is not a map', async () => {
+  const group = await join('shop', { name: 'a', interface: '127.0.0.1', port, failureTimeoutMs: 10_000 })
+  onTestFinished(() => group.leave())
+  await group.replicate('counter', { initial: () => 0, apply: count => count + 1 })
+  expect(await state('counter')).toMatchObject({ code: 2, stderr: expect.stringContaining("'counter' is not a map") })
+})
+
 test.each(['nobody prices', 'nobody'])('tutti state %s founds no group, and gives up', async args => {
   const result = await runTutti(['state', ...args.split(' '), '--timeout', '1.5', ...where])
   expect(result).toMatchObject({

@@ -95,3 +95,12 @@ test('a pipe makes and answers requests', async () => {
   expect(await Promise.all(replies)).toEqual([{ cents: 60 }, 'sold out', "the program's input has ended"])
   expect(await pipe.ended).toBe(0)
 })
+
+test('tutti pub warns if empty input replaces a retained value', async () => {
+  const { tutti } = await shop()
+  const warning = expect.stringContaining('standard input is empty, so the retained value of q becomes ""')
+  expect(await tutti('pub', ['q', '-', '--retain'], '')).toMatchObject({ code: 0, stderr: warning })
+  expect((await tutti('sub', ['q', '--count', '1', '--json'])).stdout).toContain('"data":""')
+  expect(await tutti('pub', ['q', '""', '--retain'])).toMatchObject({ code: 0, stderr: '' })
+  expect(await tutti('pub', ['q', '-'], '')).toMatchObject({ code: 0, stderr: '' })
+})

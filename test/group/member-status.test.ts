@@ -1,5 +1,8 @@
 import type { Group, Waiting } from 'tutti'
+import { ReplicatedMap } from 'tutti/map'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { FORMS } from '../contract/forms.js'
+import { Site } from '../contract/site.js'
 import { listen, membersOf, newWorld } from '../setup/world.js'
 import { allowWarnings, warningsOf } from '../warnings/warnings.js'
 
@@ -162,4 +165,13 @@ describe('a call that does not finish for two seconds', () => {
     await sim.join('orders', { name: 'b' })
     await joining
   })
+})
+
+test('the warning about a map that no server has opened does not blame `join`', async () => {
+  const site = new Site(FORMS.logs, 1)
+  await site.open()
+  void ReplicatedMap.open(await site.join('orders', { name: 'client', voter: false }), 'stock')
+  await site.run(3_000)
+  const text = 'opening a replicated state waits: no member with a log has opened the replicated state map stock'
+  expect(await warningsOf('TUTTI_WAITING')).toEqual([expect.stringContaining(text)])
 })

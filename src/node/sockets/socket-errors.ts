@@ -61,6 +61,8 @@ function sentenceFor(
     case 'EACCES':
     case 'EPERM':
       return ['ERR_TUTTI_NETWORK', `This process is not allowed to use ${where}: ${remedies().allowPort}.`]
+    case 'ERR_ACCESS_DENIED':
+      return ['ERR_TUTTI_NETWORK', 'The permission model forbids sockets: start Node.js with --allow-net.']
     default:
       return ['ERR_TUTTI_NETWORK']
   }
