@@ -67,6 +67,13 @@ const GIVING_WAY = by('c', 21_001, {
   type: 'note',
   text: 'warning TUTTI_POSSIBLE_LOSS: the group has run in two parts',
 })
+/** The two sides meet half a second after the split. */
+const BRIEF_SURVIVAL = [
+  ...SURVIVAL.filter(entry => !MERGE.includes(entry)),
+  traced('c', 6_500, { event: 'merged', lineage: 'first', won: false }),
+  { ...GIVING_WAY, atMs: 6_501 },
+  ...view(NAMES, 6_600, 'first', 3),
+]
 /** A message just before the split, which only its sender delivers. */
 const unheard = (name: string, safe = false): Entry[] => [
   traced(name, 5_500, { op: 'send', id: '1', data: 'hello', safe }),
@@ -81,6 +88,7 @@ const BROKEN: [keyof typeof CHECKERS, string, Change][] = [
   ['settled-trace', "a survivor's lost message under drop", { program: 'lan', add: [...unheard('c'), ...SURVIVAL] }],
   ['settled-trace', 'a loss within the quorum under reject', { program: 'lan', fault: REJECT, add: [...unheard('a'), ...SURVIVAL] }],
   ['settled-trace', 'an unreported loss in an abandoned view', { program: 'lan', fault: REJECT, add: [...unheard('c'), ...SURVIVAL, ABANDONING] }],
+  ['settled-trace', 'an unreported loss in a view that is abandoned briefly', { program: 'lan', fault: REJECT, add: [...unheard('c'), ...BRIEF_SURVIVAL, ABANDONING] }],
   ['safe-trace', 'a safe message that is lost without a warning', { program: 'lan', fault: REJECT, add: [...unheard('c', true), ...SURVIVAL] }],
   ['safe-trace', 'a safe message that servers lose, even with a warning', { fault: REJECT, add: [...unheard('c', true), ...SURVIVAL, GIVING_WAY] }],
   ['one-lineage', 'a split under drop', { program: 'lan', add: [...SPLIT, ...MERGE] }],
@@ -114,6 +122,7 @@ const ALLOWED: [string, Change][] = [
   ['a read that overlaps a write', { add: [read(108, 0), read(200, 1)] }],
   ["a quorum without a misled survivor's last message", { program: 'lan', fault: REJECT, add: [...unheard('c'), ...SURVIVAL] }],
   ['a safe message that is lost with a warning', { program: 'lan', fault: REJECT, add: [...unheard('c', true), ...SURVIVAL, GIVING_WAY] }],
+  ['a safe message that is lost in a brief split', { program: 'lan', fault: REJECT, add: [...unheard('c', true), ...BRIEF_SURVIVAL] }],
   ['a split of the LAN program under reject', { program: 'lan', fault: REJECT, add: [...SPLIT, ...MERGE] }],
 ]
 

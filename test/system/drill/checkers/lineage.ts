@@ -34,8 +34,10 @@ export function excuseOf(history: DrillHistory, { atMs }: TracedEvent<'view'>, i
   return isFirstView && isApart ? 'lineage after starting apart' : undefined
 }
 
+/** Whether the process has warned of that event. A warning after its next merge belongs to that merge. */
 export function hasWarned(history: DrillHistory, { process, atMs }: TracedEvent<'view' | 'merged'>): boolean {
-  const warnings = history.all('note').filter(({ text }) => text.includes('TUTTI_POSSIBLE_LOSS'))
+  const untilMs = history.events('merged', process).find(merge => merge.atMs > atMs)?.atMs ?? Number.POSITIVE_INFINITY
+  const warnings = history.all('note').filter(note => note.atMs < untilMs && note.text.includes('TUTTI_POSSIBLE_LOSS'))
   return warnings.some(warning => warning.process === process && Math.abs(warning.atMs - atMs) < WARNING_MS)
 }
 
