@@ -184,6 +184,8 @@ test.runIf(hasRelease(V0_4)).each([{}, LOGGED])(
     const { sim, d, reach, grow } = await quotaWorld({}, common)
     const group = await sim.until(sim.spawn('old', {}, release.openGroup))
     const old = { group, map: await sim.until(release.ReplicatedMap.open(group, 'data')) }
+    // Late packets of the view before are dropped too.
+    await sim.run(100)
     const { droppedPackets } = group.stats()
     await reach(0.8)
     expect([await grow(), await grow(old)]).toEqual([REFUSED, 'done'])

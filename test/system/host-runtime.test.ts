@@ -134,8 +134,9 @@ test("a log works under Node's permission model, or names the flag that it needs
   else expect(await run(program, ...flags)).toBe('false')
   expect(await run(program, ...flags, '--allow-worker')).toBe('true')
   if (flags.at(-1) !== '--allow-net') return
-  await expect(run(program, ...flags.slice(0, -1))).rejects.toThrow('Use --allow-net')
-  await expect(run("await join('runtime', options)", ...flags.slice(0, -1))).rejects.toThrow('Node.js with --allow-net')
+  const offline = [...flags.slice(0, -1), '--allow-worker']
+  await expect(run(program, ...offline)).rejects.toThrow('Use --allow-net')
+  await expect(run("\nawait join('runtime', options)", ...offline)).rejects.toThrow('Node.js with --allow-net')
 })
 
 test('only a log asks for a thread, and works if that fails to start', async () => {

@@ -168,18 +168,18 @@ describe('in a running server', { tags: 'slow' }, () => {
     const [a, b] = await world.found(undefined, { state: undefined })
     const map = await world.openMap(a)
     for (let i = 0; i < 30; i++) await world.until(Promise.all([map.set(`${i}`.padEnd(300), i), a.group.send(`${i}`)]))
+    const faults: unknown[] = []
+    a.group.on('disk', fault => faults.push(fault)).on('reset', () => faults.push('reset'))
     for (const name of names) damageFile(world.disk(name, 'log'), logFilesOf(world.disk(name, 'log'))[1], how, 0.6)
     world.crash('c')
     await world.run(2_000)
-    return { world, a, b, map }
+    return { world, a, b, map, faults }
   }
 
   test.each(['corrupted', 'deleted'] as const)(
     'a provider with a %s file stays, and heals after the joiner (R25)',
     async how => {
-      const { world, a, b, map } = await damaged(how)
-      const faults: unknown[] = []
-      a.group.on('disk', fault => faults.push(fault)).on('reset', () => faults.push('reset'))
+      const { world, a, b, map, faults } = await damaged(how)
       const joining = world.replace('c', { state: undefined })
       expect(await world.longestWrite(b, 5_000)).toBeLessThan(500)
       const c = await joining

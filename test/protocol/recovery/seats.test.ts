@@ -245,7 +245,7 @@ test('a log that has promised a failed restart joins in a higher era (S3)', { ta
 
 describe('a log that must be replaced (S5)', () => {
   /** Only a and b have 'one', and a has trimmed the messages that follow b's last one. Both have lost power. */
-  async function trimPastB(): Promise<string[]> {
+  async function trimPastB(laterMessages = 30): Promise<string[]> {
     const [a, , c] = await world.found()
     await world.until(c.group.leave())
     await world.write(a, 'one')
@@ -254,7 +254,7 @@ describe('a log that must be replaced (S5)', () => {
       await world.fill(a, 30)
       await world.until(a.group.checkpoint())
     }
-    await world.fill(a, 30)
+    await world.fill(a, laterMessages)
     await world.run(100)
     world.cutPower('b')
     world.crash('a')
@@ -275,7 +275,8 @@ describe('a log that must be replaced (S5)', () => {
     ['.tmp', 'crashes'],
     ['.state', 'crashes'],
   ])('still counts if the provider is lost at a file %s, and the member %s', { tags: 'slow' }, async (ending, fate) => {
-    await trimPastB()
+    // So many messages follow the checkpoint that they cannot all arrive with the state's last repair.
+    await trimPastB(300)
     world.shape({ bytesPerMs: 50, queueBytes: 2_048 }, 'b')
     void world.launch('a', 'orders', { name: 'a', packetBytes: 512, log: { dir: 'log' }, waiting() {} })
     let joining = world.spawn('b')
