@@ -1,3 +1,4 @@
+import type { Readable } from 'node:stream'
 import type { WriteStream } from 'node:tty'
 
 const CODES = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, blue: 34, magenta: 35, cyan: 36 } as const
@@ -33,10 +34,17 @@ export class LiveBlock {
     this.#stream = stream
   }
 
+  /** Reads and drops the input. The terminal echoes each Enter, which moves the cursor a row away from the block. */
+  followEcho(input: Readable): void {
+    input.on('data', (chunk: Buffer) => {
+      this.#rows += chunk.filter(byte => byte === 0x0a).length
+    })
+  }
+
   /** Replaces the block, and writes the lines of `above` permanently above it. */
   draw(block: readonly string[], above: readonly string[] = []): void {
     const text = [...above, ...block].map(line => `${line}\x1b[K\n`).join('')
-    const up = this.#rows > 0 ? `\x1b[${this.#rows}A` : ''
+    const up = this.#rows > 0 ? `\x1b[${this.#rows}F` : ''
     // Wrapping is off, so that each line takes one row, also on a narrow terminal.
     this.#stream.write(`\x1b[?7l${up}\x1b[J${text}\x1b[?7h`)
     this.#rows = block.length

@@ -74,6 +74,7 @@ function look(observer: Observer): Promise<Overview> {
 
 function showLive(observer: Observer): void {
   const block = new LiveBlock(process.stdout)
+  if (process.stdin.isTTY) block.followEcho(process.stdin)
   block.draw([`looking for ${printable(observer.name)} ...`])
   watch(observer, overview => {
     const lines = linesOf(overview, process.stdout.columns)
