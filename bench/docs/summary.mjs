@@ -46,9 +46,9 @@ const WORKLOADS = {
     ['files', 'linkPercent', 'rate', /^tutti/, { uftp: /^uftp/ }],
   'Receiving a large file':
     ['files', 'receiverCpuSeconds', 'CPU time', /^tutti/, { uftp: /^uftp/ }],
-  'A feed of 100 messages/s':
+  'A feed of 100 messages/s, first 30 s':
     ['feed-cost', 'totalMicros', 'CPU time', /^tutti, 100 /, { NATS: /^NATS, 100 / }],
-  'A feed of 1,000 messages/s, new processes':
+  'A feed of 1,000 messages/s, first 30 s':
     ['feed-cost', 'p99Ms', 'p99 latency', /^tutti, 1,000(?!.*after)/, { NATS: /^NATS, 1,000(?!.*after)/, Redis: /^Redis(?!.*after)/ }],
   'A feed of 1,000 messages/s, after 30 s':
     ['feed-cost', 'p99Ms', 'p99 latency', /^tutti.*after 30 s/, { NATS: /^NATS.*after 30 s/, Redis: /^Redis.*after 30 s/ }],

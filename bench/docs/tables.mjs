@@ -12,8 +12,8 @@ const HEADLINE = [
   ['Durable writes/s, 300 in flight', 'stores', 'writesPerSecond', /^tutti with logs/, /^etcd/],
   ['Requests/s to a topic, 100 in flight', 'requests', 'perSecond', /bus.request/, /^NATS/],
   ['One request at a time: median latency, ms', 'requests', 'p50Ms', /bus.request/, /^NATS/],
-  ['A feed of 100 messages/s: CPU of all processes per message, µs', 'feed-cost', 'totalMicros', /^tutti, 100 /, /^NATS, 100 /],
-  ['A feed of 1,000 messages/s: p99 latency of new processes, ms', 'feed-cost', 'p99Ms', /^tutti, 1,000(?!.*after)/, /^NATS, 1,000(?!.*after)/],
+  ['A feed of 100 messages/s, first 30 s: CPU of all processes per message, µs', 'feed-cost', 'totalMicros', /^tutti, 100 /, /^NATS, 100 /],
+  ['A feed of 1,000 messages/s, first 30 s: p99 latency, ms', 'feed-cost', 'p99Ms', /^tutti, 1,000(?!.*after)/, /^NATS, 1,000(?!.*after)/],
   ['The same after 30 s', 'feed-cost', 'p99Ms', /^tutti, 1,000.*after 30 s/, /^NATS, 1,000.*after 30 s/],
 ]
 

@@ -2,6 +2,7 @@ import { mkdtempSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { latencyOf } from '../../build/bench/harness/figures.js'
 import { Forked } from '../../build/bench/harness/forked.js'
+import { measureShuffled } from '../../build/bench/harness/shuffled.js'
 import { Workspace } from '../harness/workspace.mjs'
 import { LineProcess } from '../peers/line-process.mjs'
 import { LOADS } from './loads.mjs'
@@ -29,9 +30,14 @@ export async function* measure(forms, settings) {
     for (const form of forms) deployments.set(form, await start(form, mkdtempSync(`${dir}/`), settings, keep))
     for (let seed = 1; ; seed++) {
       const round = []
-      for (const load of settings.loads)
-        for (const [form, { hosts }] of deployments)
-          round.push([LOADS[load].title, form, await run(hosts, { ...settings, load, seed })])
+      for (const load of settings.loads) {
+        const runOne = async ([form, { hosts }]) => [
+          LOADS[load].title,
+          form,
+          await run(hosts, { ...settings, load, seed }),
+        ]
+        round.push(...(await measureShuffled(deployments, runOne)))
+      }
       for (const [form, deployment] of deployments)
         round.push(['one client is stalled, another joins', form, await joinInStall(deployment, settings)])
       yield round

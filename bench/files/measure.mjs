@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { whyNoShapedLinks } from '../../build/bench/harness/namespaces/availability.js'
 import { Lan } from '../../build/bench/harness/namespaces/lan.js'
 import { forget, removeAtEnd } from '../../build/bench/harness/namespaces/teardown.js'
+import { measureShuffled } from '../../build/bench/harness/shuffled.js'
 import { aptLine, has } from '../peers/packages.mjs'
 import { PROGRAMS } from './programs.mjs'
 
@@ -37,13 +38,13 @@ export async function* measure(names, settings) {
     const file = join(root, 'image.iso')
     const content = randomBytes(1e6 * settings.megabytes)
     writeFileSync(file, content)
-    for (const name of names) {
+    yield* await measureShuffled(names, async name => {
       const figures = await transfer(PROGRAMS[name], { ...settings, root, file, content }).catch(error => {
         console.error(`${name}: ${error.message}`)
         return { seconds: null, linkPercent: null, receiverCpuSeconds: null, senderMB: null, receiverMB: null }
       })
-      yield [name, figures]
-    }
+      return [name, figures]
+    })
   } finally {
     forget(scratch)
     scratch.remove()

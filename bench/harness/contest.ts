@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { median, mediansOf, type ThroughputFigures } from './figures.js'
 import type { Forked } from './forked.js'
 import type { Sample, Shape, Way } from './settings.js'
+import { measureShuffled } from './shuffled.js'
 import { forkMembers, rates } from './throughput.js'
 
 const TURN_SECONDS = 0.3
@@ -48,8 +49,10 @@ export class Contest {
   async measure(seconds: number, senders = this.#shape.senders): Promise<Compared[]> {
     const turns = Math.max(1, Math.round(seconds / this.#turnSeconds))
     const runs: TurnFigures[][] = this.#groups.map(() => [])
-    for (let turn = 0; turn < turns; turn++)
-      for (const [i, members] of this.#groups.entries()) runs[i].push(await runTurn(members, senders, seconds / turns))
+    for (let turn = 0; turn < turns; turn++) {
+      const figures = await measureShuffled(this.#groups, members => runTurn(members, senders, seconds / turns))
+      for (const [i, each] of figures.entries()) runs[i].push(each)
+    }
     return runs.map(own => ({
       ...mediansOf(own),
       shareMin: median(own.map(run => run.shareMin)),

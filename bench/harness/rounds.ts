@@ -1,4 +1,5 @@
 import { median } from './figures.js'
+import { measureShuffled } from './shuffled.js'
 
 export interface Rounds<Case> {
   readonly repetitions: number
@@ -17,10 +18,11 @@ export async function inRounds<Case, Figures extends Record<keyof Figures, numbe
 ): Promise<Medians<Case, Figures>[]> {
   const runs: Figures[][] = cases.map(() => [])
   for (let round = 0; round < repetitions; round++) {
-    for (const [i, each] of cases.entries()) {
+    const figures = await measureShuffled(cases, each => {
       onRun?.(each)
-      runs[i].push(await measure(each))
-    }
+      return measure(each)
+    })
+    for (const [i, each] of figures.entries()) runs[i].push(each)
   }
   return cases.map((each, i) => {
     const keys = Object.keys(runs[i][0]) as (keyof Figures)[]

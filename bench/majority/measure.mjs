@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { latencyOf } from '../../build/bench/harness/figures.js'
 import { whyNoNamespaces } from '../../build/bench/harness/namespaces/availability.js'
+import { measureShuffled } from '../../build/bench/harness/shuffled.js'
 import { CLIENT_PORT, SYSTEMS as SERVERS } from '../outages/systems.mjs'
 import { aptLine } from '../peers/packages.mjs'
 import { labelOf, requireServers } from '../stores/stores.mjs'
@@ -77,12 +78,15 @@ export async function* measure(settings) {
     }
     for (;;) {
       const round = []
-      for (const [trouble, play] of Object.entries(TROUBLES))
-        for (const [label, cluster] of clusters) {
-          round.push([`${trouble}: ${label}`, await play(cluster, await cluster.followers(), settings)])
+      for (const [trouble, play] of Object.entries(TROUBLES)) {
+        const rows = await measureShuffled(clusters, async ([label, cluster]) => {
+          const figures = await play(cluster, await cluster.followers(), settings)
           // Its recovery must not disturb the next system.
           await cluster.followers()
-        }
+          return [`${trouble}: ${label}`, figures]
+        })
+        round.push(...rows)
+      }
       yield round
     }
   } finally {

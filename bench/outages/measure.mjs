@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { whyNoNamespaces } from '../../build/bench/harness/namespaces/availability.js'
+import { measureShuffled } from '../../build/bench/harness/shuffled.js'
 import { requireServers } from '../stores/stores.mjs'
 import { OutageCluster } from './cluster.mjs'
 import { nowMs } from './settings.mjs'
@@ -18,11 +19,10 @@ export async function* measure(outages, systems, settings) {
   if (obstacle !== undefined) throw new Error(obstacle)
   requireServers(systems)
   for (const outage of outages) {
-    for (const system of systems) {
+    yield* await measureShuffled(systems, async system => {
       const cluster = new OutageCluster(system)
-      const figures = await play(outage, cluster, settings).finally(() => cluster.stop())
-      yield [outage, system, figures]
-    }
+      return [outage, system, await play(outage, cluster, settings).finally(() => cluster.stop())]
+    })
   }
 }
 

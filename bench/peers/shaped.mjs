@@ -1,4 +1,5 @@
 import { whyNoShapedLinks } from '../../build/bench/harness/namespaces/availability.js'
+import { measureShuffled } from '../../build/bench/harness/shuffled.js'
 import { asTcp, tcp, tutti } from '../../build/bench/links/real/contenders.js'
 import { measureContender, realScenarios } from '../../build/bench/links/real/runner.js'
 import { LINK_SCENARIOS } from '../../build/bench/links/scenarios.js'
@@ -42,12 +43,12 @@ export async function* compareOnLinks(names, seconds, norm) {
       ['TCP', { ...asTcp(scenario), warmUpMs: TCP_WARM_UP_MS }, tcp],
       [`NORM ${norm.version()}`, scenario, norm.contender],
     ]
-    for (const [program, ...run] of runs) {
+    yield* await measureShuffled(runs, async ([program, ...run]) => {
       const figures = await measureContender(...run).catch(error => {
         console.error(`${program}, ${COMPARED[name]}: ${error.message}`)
         return null
       })
-      yield [name, program, figures]
-    }
+      return [name, program, figures]
+    })
   }
 }

@@ -1,6 +1,7 @@
 import { BrokerProcess } from '../../build/bench/feed/brokers.js'
 import { Forked } from '../../build/bench/harness/forked.js'
 import { freeGroup } from '../../build/bench/harness/ports.js'
+import { measureShuffled } from '../../build/bench/harness/shuffled.js'
 import { Workspace } from '../harness/workspace.mjs'
 import { aptLine } from '../peers/packages.mjs'
 
@@ -39,11 +40,11 @@ export async function* measure(systems, { seconds, warmUpSeconds, inFlight, char
       callers.set(system, clients[0])
       await figuresOf(clients[0], inFlight, warmUpSeconds / 2)
     }
-    for (;;) {
-      const round = []
-      for (const [system, caller] of callers) round.push([system, await figuresOf(caller, inFlight, seconds)])
-      yield round
-    }
+    for (;;)
+      yield await measureShuffled(callers, async ([system, caller]) => [
+        system,
+        await figuresOf(caller, inFlight, seconds),
+      ])
   } finally {
     await workspace.stop()
   }

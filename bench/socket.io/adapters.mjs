@@ -3,6 +3,7 @@
 import { BrokerProcess } from '../../build/bench/feed/brokers.js'
 import { latencyOf } from '../../build/bench/harness/figures.js'
 import { freeGroup } from '../../build/bench/harness/ports.js'
+import { measureShuffled } from '../../build/bench/harness/shuffled.js'
 import { PLATEAU_SECONDS } from '../../build/bench/harness/throughput.js'
 import { BroadcastCluster, sum } from './cluster.mjs'
 
@@ -94,6 +95,6 @@ async function latencies(clusters, samples) {
 async function interleave(clusters, run) {
   const results = clusters.map(() => [])
   for (let slice = 0; slice < SLICES; slice++)
-    for (const [i, cluster] of clusters.entries()) results[i].push(await run(cluster))
+    for (const [i, result] of (await measureShuffled(clusters, run)).entries()) results[i].push(result)
   return results
 }

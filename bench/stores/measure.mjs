@@ -1,4 +1,5 @@
 import { latencyOf, median } from '../../build/bench/harness/figures.js'
+import { measureShuffled } from '../../build/bench/harness/shuffled.js'
 import { PLATEAU_SECONDS } from '../../build/bench/harness/throughput.js'
 import { cpuMicros } from '../peers/line-process.mjs'
 import { RunningStore } from './running-store.mjs'
@@ -20,16 +21,14 @@ export async function* measure(stores, settings) {
       await latency(clients, warmUpSeconds)
     }
     for (;;) {
-      const round = []
-      for (const { store, clients } of running) {
+      yield await measureShuffled(running, async ({ store, clients }) => {
         const figures = {
           ...(await latency(clients, seconds)),
           writesPerSecond: await rate(clients, seconds, inFlight),
         }
         await check(clients)
-        round.push([store, figures])
-      }
-      yield round
+        return [store, figures]
+      })
     }
   } finally {
     for (const each of running) await each.stop()

@@ -1,6 +1,7 @@
 import { BrokerProcess } from '../../build/bench/feed/brokers.js'
 import { Forked } from '../../build/bench/harness/forked.js'
 import { freeGroup } from '../../build/bench/harness/ports.js'
+import { measureShuffled } from '../../build/bench/harness/shuffled.js'
 import { PLATEAU_SECONDS } from '../../build/bench/harness/throughput.js'
 import { Workspace } from '../harness/workspace.mjs'
 import { aptLine } from '../peers/packages.mjs'
@@ -46,12 +47,11 @@ export async function* measure(systems, settings) {
       feeds.set(system, { clients, total: 0 })
       await rate(feeds.get(system), clients.length, settings.warmUpSeconds)
     }
-    for (;;) {
-      const round = []
-      for (const [system, feed] of feeds)
-        round.push([system, { one: await rate(feed, 1, settings.seconds), all: await rate(feed, 3, settings.seconds) }])
-      yield round
-    }
+    for (;;)
+      yield await measureShuffled(feeds, async ([system, feed]) => [
+        system,
+        { one: await rate(feed, 1, settings.seconds), all: await rate(feed, 3, settings.seconds) },
+      ])
   } finally {
     await workspace.stop()
   }

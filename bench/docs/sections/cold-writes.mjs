@@ -1,3 +1,4 @@
+import { measureShuffled } from '../../../build/bench/harness/shuffled.js'
 import { measureCold, SETTINGS } from '../../stores/measure.mjs'
 import { labelOf, requireServers, STORES } from '../../stores/stores.mjs'
 
@@ -11,6 +12,6 @@ export default {
   async *round(settings) {
     const stores = [STORES.logged, STORES.etcd]
     requireServers(stores)
-    for (const store of stores) yield [labelOf(store), await measureCold(store, settings)]
+    yield* await measureShuffled(stores, async store => [labelOf(store), await measureCold(store, settings)])
   },
 }

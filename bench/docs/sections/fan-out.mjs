@@ -1,5 +1,6 @@
 import { tmpdir } from 'node:os'
 import { brokerVersion } from '../../../build/bench/feed/brokers.js'
+import { measureShuffled } from '../../../build/bench/harness/shuffled.js'
 import { tutti } from '../../../build/bench/links/real/contenders.js'
 import { measureContender } from '../../../build/bench/links/real/runner.js'
 import { nats } from '../../peers/nats.mjs'
@@ -20,11 +21,11 @@ export default {
     const base = { ...realScenario('one', seconds), mbit, warmUpMs: 1_000 * warmUpSeconds }
     const contenders = { tutti, [`NATS ${brokerVersion('NATS')}`]: nats, [`NORM ${norm.version()}`]: norm.contender }
     for (const [column, subscribers] of Object.entries(SUBSCRIBERS)) {
-      for (const [name, contender] of Object.entries(contenders)) {
+      yield* await measureShuffled(Object.entries(contenders), async ([name, contender]) => {
         const members = 1 + subscribers + (contender === nats ? 1 : 0)
         const { goodput } = await measureContender({ ...base, members }, contender)
-        yield [name, { [column]: (goodput * mbit * 125_000) / base.messageBytes }]
-      }
+        return [name, { [column]: (goodput * mbit * 125_000) / base.messageBytes }]
+      })
     }
   },
 }

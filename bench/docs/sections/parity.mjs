@@ -1,4 +1,5 @@
 import { tmpdir } from 'node:os'
+import { measureShuffled } from '../../../build/bench/harness/shuffled.js'
 import { tutti } from '../../../build/bench/links/real/contenders.js'
 import { measureContender } from '../../../build/bench/links/real/runner.js'
 import { prepareNorm, realScenario } from '../../peers/shaped.mjs'
@@ -16,9 +17,9 @@ export default {
     const norm = prepareNorm(tmpdir())
     const scenario = { ...realScenario('eleven-loss5', seconds), warmUpMs: 1_000 * warmUpSeconds }
     const contenders = { tutti, [`NORM ${norm.version()}`]: (_, lan) => norm.contender(scenario, lan, PARITY_SEGMENTS) }
-    for (const [name, contender] of Object.entries(contenders)) {
+    yield* await measureShuffled(Object.entries(contenders), async ([name, contender]) => {
       const { goodput, wireBytesPerByte } = await measureContender(scenario, contender)
-      yield [name, { goodput: 100 * goodput, wire: wireBytesPerByte }]
-    }
+      return [name, { goodput: 100 * goodput, wire: wireBytesPerByte }]
+    })
   },
 }

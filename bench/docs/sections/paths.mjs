@@ -2,7 +2,8 @@ import { Contest } from '../../../build/bench/harness/contest.js'
 import { PLATEAU_SECONDS } from '../../../build/bench/harness/throughput.js'
 
 const SHAPE = { members: 3, senders: 3, bytes: 1_000, trains: true }
-const FIFO = { order: 'fifo', safe: false, program: 'message' }
+// The section `ways` says why it is not a `message` listener.
+const FIFO = { order: 'fifo', safe: false, program: 'batch' }
 const PATHS = [
   ['208 KiB', { receiveBufferBytes: 212_992 }],
   ['`peers`', { unicast: true }],
@@ -18,7 +19,7 @@ export default {
   smoke: { seconds: 0.1, warmUpSeconds: 0.1 },
   columns: { percent: 'rate, % of the fast path', cpuRatio: 'CPU per delivery, relative to the fast path' },
   method: ({ seconds, warmUpSeconds }) =>
-    `Groups of three send in short turns: ${warmUpSeconds} s to warm up, and then
+    `Groups of three with \`batch\` listeners send in short turns: ${warmUpSeconds} s to warm up, and then
     ${seconds} s for each row and round.`,
   async *warmRounds({ seconds, warmUpSeconds }) {
     const contest = new Contest(SHAPE)

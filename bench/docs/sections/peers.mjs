@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os'
 import { whyNoNamespaces } from '../../../build/bench/harness/namespaces/availability.js'
 import { Lan } from '../../../build/bench/harness/namespaces/lan.js'
+import { measureShuffled } from '../../../build/bench/harness/shuffled.js'
 import { Corosync } from '../../peers/corosync.mjs'
 import { CycloneDds } from '../../peers/cyclonedds.mjs'
 import { JGroups, javaVersion } from '../../peers/jgroups.mjs'
@@ -47,12 +48,12 @@ export default {
     if (obstacle !== undefined) throw new Error(obstacle)
     const missing = RUNS.flatMap(({ program }) => (program.isInstalled ? [] : program.packages))
     if (missing.length > 0) throw new Error(`packages are missing: ${aptLine([...new Set(missing)])}`)
-    for (const { name, hasJit, order, loss, program } of RUNS) {
+    yield* await measureShuffled(RUNS, async ({ name, hasJit, order, loss, program }) => {
       program.prepare(tmpdir())
       const label = `${name} ${program.version()}, ${order}`
       const periods = { seconds, warmUpSeconds: hasJit ? jitWarmUpSeconds : warmUpSeconds }
-      yield [label, { [`loss${loss}`]: await goodput(program, order.toLowerCase(), loss, periods) }]
-    }
+      return [label, { [`loss${loss}`]: await goodput(program, order.toLowerCase(), loss, periods) }]
+    })
   },
 }
 

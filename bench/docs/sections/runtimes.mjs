@@ -2,6 +2,7 @@ import { execFile, execFileSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { Lan } from '../../../build/bench/harness/namespaces/lan.js'
+import { measureShuffled } from '../../../build/bench/harness/shuffled.js'
 
 const MAIN = fileURLToPath(new URL('../../../dist/src/cli/main.js', import.meta.url))
 const RUNTIMES = {
@@ -34,12 +35,12 @@ export default {
   async *round({ seconds, warmUpSeconds }) {
     const lan = Lan.of(2)
     try {
-      for (const [label, runtime] of Object.entries(RUNTIMES)) {
+      yield* await measureShuffled(Object.entries(RUNTIMES), async ([label, runtime]) => {
         const flags = ['--seconds', seconds, '--warm-up', warmUpSeconds]
         const { messagesPerSecond } = await benchLan(lan, runtime, flags)
         const { p50Ms } = await benchLan(lan, runtime, [...flags, '--rate', 100])
-        yield [label, { rate: messagesPerSecond, p50Ms }]
-      }
+        return [label, { rate: messagesPerSecond, p50Ms }]
+      })
     } finally {
       lan.remove()
     }

@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { runCeiling } from '../../../build/bench/ceiling/ceiling.js'
+import { measureShuffled } from '../../../build/bench/harness/shuffled.js'
 import {
   figuresOf,
   PUBLISHED_PERIODS,
@@ -13,8 +14,8 @@ import {
 const FIFO = { order: 'fifo', safe: false, program: 'message' }
 const SAFE = { order: 'total', safe: true }
 const PRODUCTION = { ...SAFE, unicast: true, majority: true, secret: randomBytes(32).toString('hex') }
-/** The executable of Node.js 20. Without it, the table has no row for that version. */
-const { NODE_20 } = process.env
+/** The executables of older versions of Node.js. The table has a row for each one that is given. */
+const OLDER_NODES = [process.env.NODE_24, process.env.NODE_20].filter(Boolean)
 
 const HEAP = `--import=${new URL('../../harness/application-heap.mjs', import.meta.url)}`
 const SMALL_YOUNG_GENERATION = '--max-semi-space-size=8'
@@ -32,7 +33,7 @@ async function withDirectory(use) {
 }
 
 export default {
-  roundSeconds: NODE_20 ? 245 : 230,
+  roundSeconds: 230 + 15 * OLDER_NODES.length,
   settings: { ...PUBLISHED_PERIODS, newSeconds: 1 },
   smoke: { seconds: 0.3, warmUpSeconds: 0.1, newSeconds: 0.1 },
   columns: { messagesPerSecond: 'messages/s', cpuMicrosPerMessage: 'CPU per delivery, µs' },
@@ -41,32 +42,31 @@ export default {
   async *round({ newSeconds, ...periods }) {
     const run = (way, shape, hosts) =>
       runTutti({ ...SHAPE, ...shape }, { ...FIFO, ...way }, periods, hosts).then(figuresOf)
-    yield ['FIFO, 100 B', await run({}, { bytes: 100 })]
-    yield ['FIFO, strings, 100 B', await run({ isText: true }, { bytes: 100 })]
-    yield ['FIFO, `batch` listener, 100 B', await run({ program: 'batch' }, { bytes: 100 })]
-    yield ['FIFO, 1,000 B', await run({})]
-    yield ['FIFO, 1,000 B, new processes', await runTutti(SHAPE, FIFO, { ...periods, warmUpSeconds: newSeconds })]
-    if (NODE_20) {
-      const hosts = { interface: '127.0.0.1', launcher: () => [], node: NODE_20 }
-      yield [`FIFO, 1,000 B, on Node.js ${versionOf(NODE_20)}`, await run({}, {}, hosts)]
-    }
-    yield ['FIFO, 1,000 B, beside a heap of 100 MB', await run({}, {}, withFlags(HEAP))]
-    yield [`the same with \`${SMALL_YOUNG_GENERATION}\``, await run({}, {}, withFlags(HEAP, SMALL_YOUNG_GENERATION))]
-    yield ['FIFO, `await send`, 1,000 B', await run({ program: 'awaited' })]
-    yield ['FIFO, `batch` listener, 1,000 B', await run({ program: 'batch' })]
-    yield [
-      'FIFO, `batch` listener, `packetBytes: 32768`, 1,000 B',
-      await run({ program: 'batch', packetBytes: 32_768 }),
+    const withLog = (way, log, shape) => withDirectory(dir => run({ ...way, log: { dir, ...log } }, shape))
+    const olderRow = node => [
+      `FIFO, 1,000 B, on Node.js ${versionOf(node)}`,
+      () => run({}, {}, { interface: '127.0.0.1', launcher: () => [], node }),
     ]
-    yield ['ceiling, 1,000 B', await runCeiling({ ...SHAPE, ...periods })]
-    yield ['causal, 1,000 B', await run({ order: 'causal' })]
-    yield ['total, 1,000 B', await run({ order: 'total' })]
-    yield ['safe total, 1,000 B', await run(SAFE)]
-    for (const sync of ['interval', 'always']) {
-      const figures = await withDirectory(dir => run({ ...SAFE, log: { dir, sync } }))
-      yield [`safe total, log with \`sync: '${sync}'\`, 1,000 B`, figures]
+    const rows = {
+      'FIFO, 100 B': () => run({}, { bytes: 100 }),
+      'FIFO, strings, 100 B': () => run({ isText: true }, { bytes: 100 }),
+      'FIFO, `batch` listener, 100 B': () => run({ program: 'batch' }, { bytes: 100 }),
+      'FIFO, 1,000 B': () => run({}),
+      'FIFO, 1,000 B, new processes': () => runTutti(SHAPE, FIFO, { ...periods, warmUpSeconds: newSeconds }),
+      ...Object.fromEntries(OLDER_NODES.map(olderRow)),
+      'FIFO, 1,000 B, beside a heap of 100 MB': () => run({}, {}, withFlags(HEAP)),
+      [`the same with \`${SMALL_YOUNG_GENERATION}\``]: () => run({}, {}, withFlags(HEAP, SMALL_YOUNG_GENERATION)),
+      'FIFO, `await send`, 1,000 B': () => run({ program: 'awaited' }),
+      'FIFO, `batch` listener, 1,000 B': () => run({ program: 'batch' }),
+      'FIFO, `batch` listener, `packetBytes: 32768`, 1,000 B': () => run({ program: 'batch', packetBytes: 32_768 }),
+      'ceiling, 1,000 B': () => runCeiling({ ...SHAPE, ...periods }),
+      'causal, 1,000 B': () => run({ order: 'causal' }),
+      'total, 1,000 B': () => run({ order: 'total' }),
+      'safe total, 1,000 B': () => run(SAFE),
+      "safe total, log with `sync: 'interval'`, 1,000 B": () => withLog(SAFE, { sync: 'interval' }),
+      "safe total, log with `sync: 'always'`, 1,000 B": () => withLog(SAFE, { sync: 'always' }),
+      'three servers with the production options, 1,000 B': () => withLog(PRODUCTION, {}, { members: 3, senders: 3 }),
     }
-    const production = await withDirectory(dir => run({ ...PRODUCTION, log: { dir } }, { members: 3, senders: 3 }))
-    yield ['three servers with the production options, 1,000 B', production]
+    yield* await measureShuffled(Object.entries(rows), async ([label, measure]) => [label, await measure()])
   },
 }

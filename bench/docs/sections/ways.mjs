@@ -2,12 +2,12 @@ import { Contest } from '../../../build/bench/harness/contest.js'
 import { PLATEAU_SECONDS, PUBLISHED_SHAPE } from '../../../build/bench/harness/throughput.js'
 
 const TURN_SECONDS = 0.5
-const FIFO = { order: 'fifo', safe: false, program: 'message' }
-const BATCH = { ...FIFO, program: 'batch' }
+// With a `message` listener, V8's major collections would decide the result. They hit the way with the least garbage.
+const FIFO = { order: 'fifo', safe: false, program: 'batch' }
 /** By label: the way with which a row is compared, and its own. */
 const PAIRS = {
   'total order, relative to FIFO': [FIFO, { ...FIFO, order: 'total' }],
-  '`batch` listener: `packetBytes: 32768`, relative to 1,400': [BATCH, { ...BATCH, packetBytes: 32_768 }],
+  '`packetBytes: 32768`, relative to 1,400': [FIFO, { ...FIFO, packetBytes: 32_768 }],
 }
 
 export default {
@@ -17,7 +17,7 @@ export default {
   smoke: { seconds: 0.1, warmUpSeconds: 0.1 },
   columns: { percent: 'rate, %' },
   method: ({ seconds, warmUpSeconds }) =>
-    `The groups send messages of 1,000 B in turns of ${TURN_SECONDS} s: ${warmUpSeconds} s each to warm up, and then
+    `The groups have \`batch\` listeners, and send messages of 1,000 B in turns of ${TURN_SECONDS} s: ${warmUpSeconds} s each to warm up, and then
     ${seconds} s in each round.`,
   async *warmRounds({ seconds, warmUpSeconds }) {
     const contest = new Contest(PUBLISHED_SHAPE, TURN_SECONDS)

@@ -1,4 +1,5 @@
 import { runWire, whyNoWire } from 'tutti/bench'
+import { measureShuffled } from '../../../build/bench/harness/shuffled.js'
 import { PLATEAU_SECONDS } from '../../../build/bench/harness/throughput.js'
 
 const CASES = [
@@ -25,7 +26,7 @@ export default {
   async *round(settings) {
     const obstacle = whyNoWire()
     if (obstacle !== undefined) throw new Error(obstacle)
-    for (const [label, each] of CASES) {
+    yield* await measureShuffled(CASES, async ([label, each]) => {
       const [result] = await runWire([each], { ...settings, repetitions: 1 })
       const figures = {
         goodput: 100 * result.goodput,
@@ -34,7 +35,7 @@ export default {
         senderPercent: 100 * result.senderCores,
         senderMicros: result.senderMicrosPerPacket,
       }
-      yield [label, figures]
-    }
+      return [label, figures]
+    })
   },
 }

@@ -26,9 +26,9 @@ const feed = {
   ...latency,
   rows: {
     'tutti, 1,000 messages/s, after 30 s': { p99Ms: [3] },
-    'tutti, 1,000 messages/s, new processes': { p99Ms: [8] },
+    'tutti, 1,000 messages/s, first 30 s': { p99Ms: [8] },
     'NATS, 1,000 messages/s, after 30 s': { p99Ms: [1] },
-    'NATS, 1,000 messages/s, new processes': { p99Ms: [2] },
+    'NATS, 1,000 messages/s, first 30 s': { p99Ms: [2] },
   },
 }
 
@@ -91,10 +91,8 @@ describe('the published figures', () => {
   })
 
   it('compare processes of the same age', () => {
-    expect(headlineTable({ 'feed-cost': feed })).toMatch(
-      /new processes.* 8 \| NATS: 2 .*\n.*after 30 s \| 3 \| NATS: 1 /,
-    )
-    expect(summaryTable({ 'feed-cost': feed })).toMatch(/new processes.* 4 times.*\n.*after 30 s.* 3 times/)
+    expect(headlineTable({ 'feed-cost': feed })).toMatch(/first 30 s.* 8 \| NATS: 2 .*\n.*after 30 s \| 3 \| NATS: 1 /)
+    expect(summaryTable({ 'feed-cost': feed })).toMatch(/first 30 s.* 4 times.*\n.*after 30 s.* 3 times/)
   })
 
   it('compare with JGroups in the same order and at the same loss', () => {
