@@ -48,6 +48,21 @@ export function membersOf(path: string, name: string): string[] {
   ]
 }
 
+const declarationsOf = (entry: string): string =>
+  ENTRY_POINTS.get(entry)!.replace(root, `${root}dist/`).replace(/ts$/, 'd.ts')
+let published: ts.Program | undefined
+
+/** By the name of each type of options that an entry point exports: its fields, as users' compilers see them. */
+export function optionsOf(entry: string): Map<string, string[]> {
+  const settings = { module: ts.ModuleKind.NodeNext, types: [] }
+  published ??= ts.createProgram([...ENTRY_POINTS.keys()].map(declarationsOf), settings)
+  const checker = published.getTypeChecker()
+  const module = checker.getSymbolAtLocation(published.getSourceFile(declarationsOf(entry))!)!
+  const types = checker.getExportsOfModule(module).filter(({ name }) => name.endsWith('Options'))
+  const fieldsOf = (type: ts.Symbol) => checker.getDeclaredTypeOfSymbol(type).getProperties()
+  return new Map(types.map(type => [type.name, fieldsOf(type).map(({ name }) => name)]))
+}
+
 /** The declaration of a name in a file, or in the file from which that one has it. */
 function find(path: string, name: string): Found | undefined {
   for (const node of parse(path).statements) {

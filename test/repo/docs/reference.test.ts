@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { checkOptions } from '../../../src/runtime/options.js'
 import { commandsIn, runHere } from '../../cli/run-here.js'
-import { ENTRY_POINTS, exportsOf, membersOf } from './declarations.js'
+import { ENTRY_POINTS, exportsOf, membersOf, optionsOf } from './declarations.js'
 import { filesIn, textOf } from './files.js'
 
 const [index, options, events] = ['src/index.ts', 'docs/reference/options.md', 'docs/reference/events.md']
@@ -26,12 +26,37 @@ const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
 const inBytes = (text: string): string =>
   text.replace(/(\d+) ([KMGT]iB)/g, (_, count, unit) => String(count * 1024 ** UNITS.indexOf(unit)))
 
+/** The options, such as `RespondOptions.signal`, that occur in no code span of a text. */
+function unnamedOptions(types: ReadonlyMap<string, string[]>, text: string): string[] {
+  const code = [...text.replace(/^```.*?^```/gms, '').matchAll(/`[^`]+`/g)].join(' ')
+  const isNamed = (option: string) => new RegExp(`\\b${option}\\b`).test(code)
+  return [...types].flatMap(([type, names]) => names.filter(name => !isNamed(name)).map(name => `${type}.${name}`))
+}
+
+test('an option is missed although its type has no section', { tags: 'slow' }, () => {
+  const text = textOf('docs/reference/api/bus.md').replaceAll('runningMax', 'other')
+  expect(unnamedOptions(optionsOf('tutti/bus'), text)).toEqual(['RespondOptions.runningMax'])
+})
+
+/** By entry point: the pages that continue its own. */
+const FURTHER_PAGES: Record<string, string[]> = {
+  tutti: ['docs/reference/api/byzantine.md'],
+  'tutti/sim': ['docs/internals/campaigns.md'],
+  'tutti/bench': ['docs/internals/benchmarks.md'],
+}
+
 describe.each(entries)('the reference page of $name', ({ name, path, exports }) => {
-  const page = () => textOf(`docs/reference/api/${name.replace('tutti/', '').replaceAll('/', '-')}.md`)
+  const own = `docs/reference/api/${name.replace('tutti/', '').replaceAll('/', '-')}.md`
+  const page = () => [own, ...(FURTHER_PAGES[name] ?? [])].map(textOf).join('\n')
 
   test('names every export', () => {
     expect(exports.length).toBeGreaterThan(0)
     expect(exports.filter(name => !new RegExp(`(\`|<|^#+ )${name}\\b`, 'm').test(page()))).toEqual([])
+  })
+
+  test('names every option', { tags: 'slow' }, () => {
+    const text = name === 'tutti' ? page() + textOf(options) : page()
+    expect(unnamedOptions(optionsOf(name), text)).toEqual([])
   })
 
   test('lists exactly the properties and methods of each type that has a section', { tags: 'slow' }, () => {
