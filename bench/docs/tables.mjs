@@ -4,7 +4,7 @@ import { median } from '../../build/bench/harness/figures.js'
 // biome-ignore format: one figure a line
 const HEADLINE = [
   ['Messages/s at each of four members that all send (1 kB each), FIFO order', 'throughput', 'messagesPerSecond', /^FIFO, 1,000 B$/],
-  ['The same with a `batch` listener and large packets on one host', 'throughput', 'messagesPerSecond', /packetBytes/],
+  ['The same with a `batch` listener', 'throughput', 'messagesPerSecond', /^FIFO, `batch` listener, 1,000 B$/],
   ['With strings of 100 B and a `message` listener', 'throughput', 'messagesPerSecond', /^FIFO, strings/],
   ['Messages/s at each of eight subscribers (1 kB each, 50 Mbit/s links)', 'fan-out', 'eight', /^tutti/, /^NATS/],
   ['Goodput at 1 % loss, % of a 100 Mbit/s link', 'links', 'loss1', /^tutti$/, /^TCP/],
