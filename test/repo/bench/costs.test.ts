@@ -7,14 +7,18 @@ import { wireFiguresOf } from '../../../bench/wire/run.js'
 
 describe('the costs of a link and of a feed', () => {
   it('come from interleaved runs, with the median of each figure', async () => {
-    const figures = [9, 20, 1, 30, 2, 10].map(n => ({ n, inverse: -n }))
+    const runs: Record<string, number[]> = { a: [9, 1, 2], b: [20, 30, 10] }
+    const measure = async ({ name }: { name: string }) => {
+      const n = runs[name].shift()!
+      return { n, inverse: -n }
+    }
     const order: string[] = []
     const rounds = { repetitions: 3, onRun: ({ name }: { name: string }) => void order.push(name) }
-    expect(await inRounds([{ name: 'a' }, { name: 'b' }], rounds, async () => figures.shift()!)).toMatchObject([
+    expect(await inRounds([{ name: 'a' }, { name: 'b' }], rounds, measure)).toMatchObject([
       { name: 'a', n: 2, inverse: -2, runs: [{ n: 9 }, { n: 1 }, { n: 2 }] },
       { name: 'b', n: 20, inverse: -20 },
     ])
-    expect(order.join('')).toBe('ababab')
+    expect(order.join('')).toMatch(/^(ab|ba){3}$/)
   })
 
   it('take the goodput of the slowest receiver, and the CPU time of the average one', () => {
