@@ -1,9 +1,9 @@
 import type { Socket } from 'node:dgram'
 import { expect, onTestFinished, test } from 'vitest'
-import { chooseInterface } from '../../src/node/addresses/interfaces.js'
+import { interfaceAddresses, namedInterface } from '../../src/node/addresses/interfaces.js'
 import { DataRoute } from '../../src/node/network/data-route.js'
 
-const at = await chooseInterface('127.0.0.1', 4)
+const at = namedInterface('127.0.0.1', 4, interfaceAddresses())
 const [GROUP, HERE, ALIAS, FAR] = ['239.1.1.1', '127.0.0.1', '127.0.0.2', '203.0.113.9'].map(address => ({
   address,
   port: 1,

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { chooseInterface } from '../../src/node/addresses/interfaces.js'
+import { interfaceAddresses, namedInterface } from '../../src/node/addresses/interfaces.js'
 import { readMtu } from '../../src/node/addresses/mtu.js'
 import { PacketSize } from '../../src/node/addresses/packet-size.js'
 import { openUdpNetwork } from '../../src/node/network/udp-network.js'
@@ -9,7 +9,7 @@ import type { UdpNetworkOptions } from '../../src/node/network/udp-options.js'
 import { loadNative, NativeSocket } from '../../src/node/sockets/native-socket.js'
 import { freePort } from '../ports.js'
 
-const loopback = await chooseInterface('127.0.0.1', 4)
+const loopback = namedInterface('127.0.0.1', 4, interfaceAddresses())
 const libc = await loadNative()
 
 describe('the size of packets', () => {

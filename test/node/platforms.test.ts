@@ -6,7 +6,7 @@ import os from 'node:os'
 import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { NoLink } from '../../src/node/addresses/interface-choice.js'
-import { chooseInterface, scoped } from '../../src/node/addresses/interfaces.js'
+import { defaultInterface, interfaceAddresses, namedInterface, scoped } from '../../src/node/addresses/interfaces.js'
 import { isTaken } from '../../src/node/addresses/port-range.js'
 import { POOL_CALLS } from '../../src/node/files/file-calls.js'
 import { openDirectory } from '../../src/node/files/file-disk.js'
@@ -24,7 +24,7 @@ import { freePort } from '../ports.js'
 const { platform } = process
 const pretend = (value: NodeJS.Platform) => Object.defineProperty(process, 'platform', { value })
 const failure = (code: string) => Object.assign(new Error(code), { code })
-const loopback = await chooseInterface('127.0.0.1', 4)
+const loopback = namedInterface('127.0.0.1', 4, interfaceAddresses())
 
 function listInterfaces(interfaces: Record<string, Partial<os.NetworkInterfaceInfo>[]>) {
   const spy = vi.spyOn(os, 'networkInterfaces').mockReturnValue(interfaces as never)
@@ -70,7 +70,7 @@ test('without /proc, the route decides the interface, not the order of the list'
   vi.spyOn(Socket.prototype, 'connect').mockImplementation(function (this: Socket, port) {
     Reflect.apply(connect, this, [port, '127.0.0.1'])
   })
-  expect((await chooseInterface(undefined, 4)).name).toBe('en0')
+  expect((await defaultInterface(4)).name).toBe('en0')
 })
 
 test('a port outlives failures to list the interfaces, and reports a lasting one', async () => {
@@ -94,7 +94,7 @@ test('a sandbox without netlink is named', async () => {
   listInterfaces({}).mockImplementation(() => {
     throw Object.assign(failure('ERR_SYSTEM_ERROR'), { errno: os.constants.errno.EAFNOSUPPORT })
   })
-  await expect(chooseInterface(undefined, 4)).rejects.toThrow('add AF_NETLINK')
+  await expect(defaultInterface(4)).rejects.toThrow('add AF_NETLINK')
 })
 
 async function openPort(options = {}) {
@@ -146,7 +146,7 @@ test('on Windows, an IPv6 zone is the number of the interface', async () => {
       { family: 'IPv6', address: 'fe80::1', scopeid: 12 },
     ],
   })
-  const at = await chooseInterface('fd00::1', 6)
+  const at = namedInterface('fd00::1', 6, interfaceAddresses())
   expect([multicastInterface(at), scoped('ff12::1', at)]).toEqual(['::%12', 'ff12::1%12'])
 })
 

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { chooseInterface } from '../../src/node/addresses/interfaces.js'
+import { interfaceAddresses, namedInterface } from '../../src/node/addresses/interfaces.js'
 import { FailureReports } from '../../src/node/network/failure-reports.js'
 import { probe } from '../../src/node/network/probe.js'
 import { NodeClock } from '../../src/node/process/node-clock.js'
@@ -136,17 +136,17 @@ describe('the probe of the network', () => {
 })
 
 describe('the choice of an interface', () => {
-  const refusal = async (wanted: string, family: 4 | 6) => {
+  const refusal = (wanted: string, family: 4 | 6) => {
     try {
-      return await chooseInterface(wanted, family)
+      return namedInterface(wanted, family, interfaceAddresses())
     } catch (error) {
       return (error as Error).message
     }
   }
 
-  it('distinguishes an unknown address from one of the other IP version', async () => {
-    expect(await refusal('203.0.113.7', 4)).toContain('No network interface has the name or address "203.0.113.7"')
-    expect(await refusal('127.0.0.1', 6)).toBe(
+  it('distinguishes an unknown address from one of the other IP version', () => {
+    expect(refusal('203.0.113.7', 4)).toContain('No network interface has the name or address "203.0.113.7"')
+    expect(refusal('127.0.0.1', 6)).toBe(
       "127.0.0.1 is an IPv4 address, but the group's address is IPv6: use the same IP version for both.",
     )
   })

@@ -7,8 +7,8 @@ import { remedies } from '../network/remedies.js'
 import type { UdpNetworkOptions } from '../network/udp-options.js'
 import {
   canonical,
-  chooseInterface,
   currentStates,
+  defaultInterface,
   defaultRouteInterface,
   deviceOf,
   type Family,
@@ -23,6 +23,7 @@ import {
   isOnNetwork,
   isSameAddress,
   lasting,
+  namedInterface,
   sourceFor,
   stateOf,
   withoutDuplicates,
@@ -73,16 +74,19 @@ export async function awaitCheck(at: InterfaceAddress): Promise<void> {
  */
 export async function addressFor(options: UdpNetworkOptions, home?: InterfaceAddress): Promise<InterfaceAddress> {
   const { interface: wanted, peers, address } = options
-  const own = peers && ownPeer(peers, options)
+  // An address that vanished between two listings would look like a mistake in the options.
+  const all = interfaceAddresses()
+  const own = peers && ownPeer(peers, options, all)
   const family = familyOf((peers ? ((own ?? peers[0])?.address ?? wanted) : address) ?? '')
-  if (wanted !== undefined && (await isDown(wanted, family))) throw new NoLink(linkProblemOf(wanted))
+  if (wanted !== undefined && (await isDown(wanted, family, all))) throw new NoLink(linkProblemOf(wanted))
   const remote = peers?.filter(({ address }) => !isLoopback(address)) ?? []
-  if (wanted !== undefined && !isIP(hostOf(wanted)) && remote.length > 0) return onInterface(wanted, family, remote)
+  if (wanted !== undefined && !isIP(hostOf(wanted)) && remote.length > 0)
+    return onInterface(wanted, family, remote, all)
   const named = wanted ?? (own && canonical(own.address))
-  if (named !== undefined) return chooseInterface(named, family)
+  if (named !== undefined) return namedInterface(named, family, all)
   if (remote.length > 0) return towards(remote)
   if (home !== undefined) return nearest(home)
-  const chosen = await chooseInterface(undefined, family, peers === undefined)
+  const chosen = await defaultInterface(family, peers === undefined)
   // Linux has no IPv6 multicast on loopback, so a member cannot begin there.
   if (process.platform === 'linux' && chosen.loopback && family === 6 && peers === undefined)
     throw new NoLink(
@@ -95,25 +99,33 @@ export async function addressFor(options: UdpNetworkOptions, home?: InterfaceAdd
  * Finds this process among the peers: the one with an address of this host and this member's port. An observer has no
  * listed port, and takes any such address that other hosts can reach.
  */
-function ownPeer(peers: readonly Endpoint[], { port, isObserver }: UdpNetworkOptions): Endpoint | undefined {
-  const addresses = interfaceAddresses()
+function ownPeer(
+  peers: readonly Endpoint[],
+  { port, isObserver }: UdpNetworkOptions,
+  all: InterfaceAddress[],
+): Endpoint | undefined {
   return peers.find(peer => {
     const address = hostOf(canonical(peer.address))
-    const here = addresses.find(each => each.address === address)
+    const here = all.find(each => each.address === address)
     if (isObserver) return here?.loopback === false
     return peer.port === port && (here !== undefined || address.startsWith('127.'))
   })
 }
 
 /** The address of a named interface under which the peers list this host. Otherwise, one that can reach them. */
-async function onInterface(name: string, family: Family, peers: readonly Endpoint[]): Promise<InterfaceAddress> {
-  const usual = await chooseInterface(name, family)
+function onInterface(
+  name: string,
+  family: Family,
+  peers: readonly Endpoint[],
+  all: InterfaceAddress[],
+): InterfaceAddress {
+  const usual = namedInterface(name, family, all)
   const hosts = peers.map(({ address }) => hostOf(canonical(address)))
-  const all = withoutDuplicates(interfaceAddresses().filter(at => at.name === name && at.family === family))
-  const listed = [usual, ...all].find(at => hosts.includes(at.address))
+  const candidates = withoutDuplicates(all.filter(at => at.name === name && at.family === family))
+  const listed = [usual, ...candidates].find(at => hosts.includes(at.address))
   if (listed !== undefined) return listed
   if (!isLinkLocal(usual) || hosts.some(host => isOnNetwork(host, usual))) return usual
-  const routable = all.find(at => !isLinkLocal(at))
+  const routable = candidates.find(at => !isLinkLocal(at))
   // No router forwards a link-local IPv6 packet. Some sandboxes do translate link-local IPv4 addresses.
   if (routable === undefined && family === 6) throw new NoLink(linkProblemOf(name))
   return lasting(routable ?? usual)

@@ -79,8 +79,8 @@ export function isOnNetwork(address: string, { family, network }: InterfaceAddre
 export const isHostOnly = ({ loopback, name }: InterfaceAddress): boolean => loopback || GUEST_BRIDGE.test(name)
 
 /** Whether this host has an interface with that name or address, but its link is down or it awaits an address. */
-export async function isDown(wanted: string, family: Family): Promise<boolean> {
-  const listed = interfaceAddresses().filter(({ name, address }) => name === wanted || address === hostOf(wanted))
+export async function isDown(wanted: string, family: Family, all: InterfaceAddress[]): Promise<boolean> {
+  const listed = all.filter(({ name, address }) => name === wanted || address === hostOf(wanted))
   if (isIP(wanted)) return listed.length === 0 && !isLoopback(wanted) && (await isOwn(hostOf(wanted)))
   if (listed.some(at => at.family === family || !isLinkLocal(at))) return false
   const devices = attempt(() => readFileSync('/proc/net/dev', 'utf8').split('\n')) ?? []
@@ -142,33 +142,31 @@ export function familyOfHost(): Family {
 }
 
 /**
- * Finds the interface address that a member uses.
- * @param wanted  name or address of an interface; default: the interface of the default route, if it carries multicast;
- *   else another one that does; else loopback
+ * Finds the address of a member that has named no interface: on the interface of the default route, if that carries
+ * multicast; else on another one that does; else on loopback.
  * @param needsMulticast  false: the interface of the default route may be a tunnel
  */
-export async function chooseInterface(
-  wanted: string | undefined,
-  family: Family,
-  needsMulticast = true,
-): Promise<InterfaceAddress> {
+export async function defaultInterface(family: Family, needsMulticast = true): Promise<InterfaceAddress> {
   const all = interfaceAddresses()
   const usable = all.filter(each => each.family === family)
-  if (wanted === undefined) {
-    const name = await defaultRouteInterface(family)
-    const suitable = withoutDuplicates(usable).filter(each => each.isMulticast || !needsMulticast)
-    // An IPv6 interface has a link-local address too, which is valid on one link only.
-    const rankOf = (at: InterfaceAddress): number => 2 * Number(isHostOnly(at)) + Number(isLinkLocal(at))
-    const byReach = suitable.sort((a, b) => rankOf(a) - rankOf(b))
-    const loopback = usable.find(each => each.loopback)
-    const routed = byReach.find(each => each.name === name) ?? byReach.find(each => deviceOf(each) === name)
-    const chosen = routed ?? (needsMulticast ? byReach[0] : undefined) ?? loopback
-    if (chosen) return lasting(chosen)
-    throw new TuttiError(
-      'ERR_TUTTI_INTERFACE',
-      `This host has no IPv${family} address: configure one, or use the other IP version. ${listing(all)}`,
-    )
-  }
+  const name = await defaultRouteInterface(family)
+  const suitable = withoutDuplicates(usable).filter(each => each.isMulticast || !needsMulticast)
+  // An IPv6 interface has a link-local address too, which is valid on one link only.
+  const rankOf = (at: InterfaceAddress): number => 2 * Number(isHostOnly(at)) + Number(isLinkLocal(at))
+  const byReach = suitable.sort((a, b) => rankOf(a) - rankOf(b))
+  const loopback = usable.find(each => each.loopback)
+  const routed = byReach.find(each => each.name === name) ?? byReach.find(each => deviceOf(each) === name)
+  const chosen = routed ?? (needsMulticast ? byReach[0] : undefined) ?? loopback
+  if (chosen) return lasting(chosen)
+  throw new TuttiError(
+    'ERR_TUTTI_INTERFACE',
+    `This host has no IPv${family} address: configure one, or use the other IP version. ${listing(all)}`,
+  )
+}
+
+/** Finds an interface by its name or address among `all` addresses of this host. */
+export function namedInterface(wanted: string, family: Family, all: InterfaceAddress[]): InterfaceAddress {
+  const usable = all.filter(each => each.family === family)
   const plain = wanted.replace(/%.*$/, '')
   const named = withoutDuplicates(usable).find(each => each.name === wanted)
   const chosen = named ? lasting(named) : usable.find(each => each.address === plain)

@@ -10,7 +10,7 @@ import type { Endpoint } from '../../base/types.js'
 import { unknownOption } from '../../base/unknown-options.js'
 import { awaitCheck } from '../addresses/interface-choice.js'
 import {
-  chooseInterface,
+  defaultInterface,
   defaultRouteInterface,
   type Family,
   familyOfHost,
@@ -202,7 +202,7 @@ async function probeInterface(
 /** Whether `join` uses this interface if it is given none. */
 async function isChosen(at: InterfaceAddress): Promise<boolean> {
   try {
-    return isSameAddress(await chooseInterface(undefined, at.family), at)
+    return isSameAddress(await defaultInterface(at.family), at)
   } catch {
     return false
   }

@@ -1,6 +1,6 @@
-import { type ErrorCode, TuttiError } from '../../base/errors.js'
-import { addressProblemOf, NoLink } from '../addresses/interface-choice.js'
-import type { InterfaceAddress } from '../addresses/interfaces.js'
+import { attempt, type ErrorCode, TuttiError } from '../../base/errors.js'
+import { addressProblemOf, linkProblemOf, NoLink } from '../addresses/interface-choice.js'
+import { type InterfaceAddress, interfaceAddresses, isSameAddress } from '../addresses/interfaces.js'
 import { remedies } from '../network/remedies.js'
 
 /** The socket that could not be opened. */
@@ -19,9 +19,13 @@ export function explain(cause: unknown, { at, group, port }: Opening): TuttiErro
     const problem = `${at.name} cannot use its address ${at.address} yet: check ${remedies().showInterface(at.name)}`
     return new NoLink(addressProblemOf(at) ?? problem, { cause })
   }
+  if (systemCode === 'EADDRNOTAVAIL' && hasVanished(at)) return new NoLink(linkProblemOf(at.name), { cause })
   const [code, sentence] = sentenceFor(systemCode, at, group, port)
   return new TuttiError(code, sentence ?? `The socket could not be opened: ${(cause as Error).message}.`, { cause })
 }
+
+const hasVanished = (at: InterfaceAddress): boolean =>
+  !at.loopback && attempt(interfaceAddresses)?.some(each => isSameAddress(each, at)) === false
 
 function sentenceFor(
   code: string,
