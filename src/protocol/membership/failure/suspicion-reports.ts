@@ -104,7 +104,7 @@ export class SuspicionReports {
     return this.#suspicions.excludable(nowMs)
   }
 
-  /** Whether a sender has reported that it waits for the member, or an operator has removed it. */
+  /** Whether a sender waits for the member, it does not hear the coordinator, or an operator has removed it. */
   isSlow(rank: number): boolean {
     return this.#suspicions.isSlow(rank)
   }

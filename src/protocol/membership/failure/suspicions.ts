@@ -53,7 +53,10 @@ export class Suspicions {
     else this.#since = new Map([...this.#since.set(reporter, now)].sort(([a], [b]) => a - b))
   }
 
-  /** Marks members whose applications do not read. One report is enough, because it is based on their own numbers. */
+  /**
+   * Marks members that are alive, but hold the group up: they do not read, or do not hear the coordinator. One report
+   * is enough, because it is based on what they have said themselves.
+   */
   markSlow(ranks: readonly number[], nowMs: number): void {
     for (const rank of ranks) if (rank < this.#size) this.#slowUntilMs.set(rank, nowMs + VALID_MS)
   }
