@@ -72,9 +72,14 @@ export class LanSession {
       this.#resolve = resolve
       this.#reject = reject
     })
+    // With logs, a member that is slow to join gets the first notes of its run as a replay, before it has any view.
+    const replayed: Message[] = []
     group
-      .on('view', (view, { joined }) => this.#onView(view, joined))
-      .on('message', message => this.#onMessage(message))
+      .on('view', (view, { joined }) => {
+        this.#onView(view, joined)
+        for (const message of replayed.splice(0)) this.#onMessage(message)
+      })
+      .on('message', message => (message.replay ? void replayed.push(message) : this.#onMessage(message)))
       .on('told', message => this.#onMessage(message))
       .on('rejoining', () => this.#onExcluded())
       .on('error', ({ message }) => listeners.onNotice?.(message))
@@ -112,8 +117,12 @@ export class LanSession {
       this.#listeners.onNotice?.(
         `waiting for ${wanted - equal.length} more of ${wanted}; here: ${this.#present.join(', ')}`,
       )
-    else if (equal[0].name === this.#group.self.name)
-      this.#say({ kind: 'start', names: this.#present.slice(0, wanted).sort() })
+    else if (equal[0].name === this.#group.self.name) this.#announceStart(equal.slice(0, wanted))
+  }
+
+  #announceStart(members: readonly Member[]): void {
+    const names = members.map(({ name }) => name).sort()
+    this.#say({ kind: 'start', names, incarnations: members.map(({ incarnation }) => incarnation) })
   }
 
   #noteAbsences(): void {
@@ -148,12 +157,13 @@ export class LanSession {
     const participant = this.#known.get(from.name)
     if (participant === undefined || this.#phase === 'over') return
     const note: LanNote = JSON.parse(data.toString())
-    const { name } = this.#group.self
+    const { name, incarnation } = this.#group.self
     switch (note.kind) {
       case 'start':
       case 'late':
         if (this.#phase !== 'gathering') return
-        if (note.kind === 'start' && note.names.includes(name)) return this.#start(note.names)
+        if (note.kind === 'start' && (note.incarnations?.includes(incarnation) ?? note.names.includes(name)))
+          return this.#start(note.names)
         return this.abort(new Error(`${from.name} is in a run that has begun: wait for its end, or use another --port`))
       case 'ping':
         if (from.name !== name) this.#bytesIn += note.bytes
