@@ -49,7 +49,7 @@ const decodeChanges = (all: readonly tutti.ReportedChange.$Properties[]): Report
   })
 
 /** The version in package.json, which a bundle cannot read. */
-export const PACKAGE_VERSION = '0.10.0'
+export const PACKAGE_VERSION = '0.11.0'
 /** The release whose reports have no version. */
 const UNREPORTED_VERSION = '0.1.0'
 

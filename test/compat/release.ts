@@ -15,8 +15,9 @@ export const V0_6 = '5156ad8f'
 export const V0_7 = 'c3881548'
 export const V0_8 = '91be4f1c'
 export const V0_9 = 'd3de22dd'
+export const V0_10 = '20ad22b8'
 /** The releases whose members share a group with current ones. */
-export const RELEASES = [V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9] as const
+export const RELEASES = [V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9, V0_10] as const
 export type Release = (typeof RELEASES)[number]
 /** The releases that have the option `servers`. */
 export const RELEASES_WITH_SERVERS: readonly Release[] = RELEASES.slice(RELEASES.indexOf(V0_3))

@@ -1,7 +1,7 @@
 import type { Delivery } from 'tutti'
 import { onTestFinished } from 'vitest'
 import type { Library, Party } from './conversations.js'
-import { importModule, type Release, V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9 } from './release.js'
+import { importModule, type Release, V0_1, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9, V0_10 } from './release.js'
 
 export interface Payload {
   readonly channel: string
@@ -35,6 +35,7 @@ const CLASSES: Record<Release, Record<'snapshots' | 'logs' | 'logSender', Place>
   [V0_7]: SINCE_V0_2,
   [V0_8]: SINCE_V0_2,
   [V0_9]: SINCE_V0_2,
+  [V0_10]: SINCE_V0_2,
 }
 
 /** Records what members of the release receive from one member. It hooks into the release only, whose code is frozen. */

@@ -31,6 +31,7 @@ import {
   V0_7,
   V0_8,
   V0_9,
+  V0_10,
 } from '../compat/release.js'
 
 const timeout = 120_000
@@ -68,6 +69,7 @@ describe.runIf(RELEASES.every(commit => hasRelease(commit)))('workloads with an 
     [V0_7, []],
     [V0_8, []],
     [V0_9, []],
+    [V0_10, []],
   ] as const)('know what %s lacks', { timeout }, async (commit, lacking) => {
     const release = await loadRelease(buildRelease(commit))
     expect(ABILITIES.filter(ability => lacks(release, ability))).toEqual(lacking)

@@ -44,7 +44,7 @@ const ADDED: readonly (readonly [release: string, features: number])[] = [
   ['0.8', features.TAIL_EPOCHS],
   ['0.9', features.unionOf(features.REQUEST_CANCELS, features.QUERIES, features.WAIT_ENDPOINTS)],
 ]
-const CURRENT = '0.10'
+const CURRENT = '0.11'
 
 /** Whether a member with that version, such as '0.2.0', has all these features. */
 export function supports(version: string, needed: number): boolean {
