@@ -34,8 +34,10 @@ export class RequestRoute {
     let best: RequestTarget | undefined
     for (const target of targets) {
       // In a burst, a broken target is the only one that has room. So its penalty takes places, unless all have one.
-      const taken = target.openOf(run) + target.penalty.requests - leastPenalty
-      if (taken < openMax && (best === undefined || isBetter(target, best, nowMs))) best = target
+      const hasRoom = target.openOf(run) + target.penalty.requests - leastPenalty < openMax
+      // An idle target keeps one place, or a low limit would shut it out until its penalty has faded.
+      const isRetry = target.busy === 0 && target.penalty.mayRetry(nowMs)
+      if ((hasRoom || isRetry) && (best === undefined || isBetter(target, best, nowMs))) best = target
     }
     if (best !== undefined) best.turn = lastTurn + 1
     return best

@@ -59,6 +59,27 @@ export const requestMutants = [
     tests: ['test/sim/requests.test.ts'],
   },
   {
+    name: 'requests: the first of the workers that fail alike keeps its penalty',
+    file: 'src/services/requests/penalty.ts',
+    find: 'Penalty.#pardonUsual(penalties)',
+    replace: 'void Penalty.#pardonUsual',
+    tests: ['test/services/requests/matrix.test.ts'],
+  },
+  {
+    name: 'requests: a penalty takes the last place of an idle worker',
+    file: 'src/services/requests/route.ts',
+    find: '(hasRoom || isRetry)',
+    replace: 'hasRoom',
+    tests: ['test/services/requests/matrix.test.ts'],
+  },
+  {
+    name: 'requests: a broken worker is tried as often as a repaired one',
+    file: 'src/services/requests/penalty.ts',
+    find: '(lastMs - firstMs) / 2',
+    replace: '0',
+    tests: ['test/services/requests/matrix.test.ts'],
+  },
+  {
     name: 'requests: an overloaded worker runs the oldest first',
     file: 'src/services/requests/handler-pool.ts',
     find: '? newest! : oldest!',

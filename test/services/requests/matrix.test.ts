@@ -7,6 +7,7 @@ const MAIN_ROWS = [
   ...['over-abort', 'over-tiers', 'pool-run-nested', 'pool-run-callers'],
   ...['order-cancel', 'order-two-jobs', 'limit-loops', 'run-loops'],
   ...['late', 'hung-signal', 'mostly-busy', 'errors-slow', 'turns', 'type-hung', 'heal-throws'],
+  ...['hung-errors', 'type-broken', 'invalid-batch', 'invalid-half', 'blip-limit', 'blip-limit-all', 'broken-jobs'],
 ]
 
 test.each(MAIN_ROWS)('%s stays within its bounds', { tags: 'slow' }, async name => {

@@ -5,7 +5,9 @@ import {
   group,
   hangs,
   hangsUntilAborted,
+  percent,
   poisson,
+  random,
   row,
   serial,
   sim,
@@ -129,4 +131,37 @@ row('batch-then-calls', '1 of 2 throws during a batch, and is repaired before th
   isBad = false
   await sim.run(5_000)
   return { calls: await poisson(65, 30, to(g, within(2_000))) }
+})
+
+/** The answers of the nearer worker arrive first, so for a moment it seems to fail alone. */
+const invalidBatch = (name, share) =>
+  row(name, `both workers reject ${percent(share)} of a batch, before the calls begin, 75 % busy`, async () => {
+    let isBatch = true
+    const handlers = times(2, () => {
+      const work = serial(1_000)
+      return () => (isBatch ? random() < share && throws() : work())
+    })
+    const g = await group(handlers)
+    sim.impair({ delayMs: [1, 1] }, { from: 'm2', to: 'm0' })
+    await burst(200, to(g))
+    isBatch = false
+    await sim.run(1_000)
+    return { calls: await stream(1.5, 24, to(g, within(5_000))) }
+  })
+invalidBatch('invalid-batch', 1)
+invalidBatch('invalid-half', 0.5)
+
+const lowLimit = (name, text, outagesMs) =>
+  row(name, `${text}, openRequestsMax 1, 80 % busy`, async () => {
+    const handlers = outagesMs.map(ms => () => (g.age() > 2_000 && g.age() < 2_000 + ms ? throws() : sim.sleep(100)))
+    const g = await group(handlers, { options: { openRequestsMax: 1 } })
+    const calls = await stream(16, 32, to(g, within(2_000)))
+    return { calls: calls.slice(16 * 4) }
+  })
+lowLimit('blip-limit', '1 of 2 throws for 1 s', [1_000, 0])
+lowLimit('blip-limit-all', 'both throw, and one for 1 s longer', [1_500, 500])
+
+row('broken-jobs', '1 of 2 throws for good, 100 jobs of 5 s with openRequestsMax 1', async () => {
+  const g = await group([throws, takes(5_000)], { options: { openRequestsMax: 1 } })
+  return { calls: await burst(100, to(g, within(Infinity))) }
 })
