@@ -94,6 +94,9 @@ export const damageRemedy = (path: string): string =>
 export const isDamage = (error: unknown): error is TuttiError =>
   (error as Partial<TuttiError> | null)?.code === 'ERR_TUTTI_LOG_CORRUPT'
 
+/** Whether a path leads to nothing. ENOTDIR says that a file has taken the place of a directory on the way. */
+export const isGone = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes((error as { code: string }).code)
+
 /** Wraps an error of the system in one that names the file. */
 export function logError({ path }: Pick<Disk, 'path'>, name: string, cause: unknown): TuttiError {
   if (cause instanceof TuttiError) return cause

@@ -1,5 +1,5 @@
 import { BLOCK_HEADER_BYTES } from './block.js'
-import type { Disk, StartTimer } from './disk.js'
+import { type Disk, isGone, type StartTimer } from './disk.js'
 
 const POLL_MS = 1_000
 
@@ -77,7 +77,7 @@ export class FileWatch {
       this.#log.onLost(name, 'truncated or replaced')
     } catch (error) {
       // Other errors, such as a lack of descriptors, say nothing about the file. The next poll tries again.
-      if ((error as { code?: string }).code === 'ENOENT' && isNeeded()) this.#log.onLost(name, 'deleted')
+      if (isGone(error) && isNeeded()) this.#log.onLost(name, 'deleted')
     }
   }
 }

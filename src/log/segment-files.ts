@@ -1,5 +1,5 @@
 import { BLOCK_HEADER_BYTES, type EncodedBlock } from './block.js'
-import { type Disk, type DiskFile, isFullError, logError, naming } from './disk.js'
+import { type Disk, type DiskFile, isFullError, isGone, logError, naming } from './disk.js'
 import type { HeaderPlace } from './file-watch.js'
 import type { Segment } from './scan.js'
 import { encodeFileHeader, FILE_HEADER_BYTES, type FileKind, fileName } from './segment.js'
@@ -156,7 +156,11 @@ export class SegmentFiles {
     }
     const name = fileName('segment', first)
     const identity = this.#identity
-    const file = await createFile(this.#disk, name, 'segment', first, identity)
+    const file = await createFile(this.#disk, name, 'segment', first, identity).catch(error => {
+      if (!isGone(error)) throw error
+    })
+    // The directory is gone. The open file keeps the member running, whose memory may hold the last copy of the data.
+    if (file === undefined) return
     this.#isEnding = this.#isAbandoned = false
     this.#lastHeaderAt = 0
     this.#isOutdated = identity !== this.#identity

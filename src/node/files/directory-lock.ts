@@ -6,6 +6,7 @@ import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { TuttiError } from '../../base/errors.js'
+import { isGone } from '../../log/disk.js'
 
 /** The system's limit for the path of a socket, 104 on macOS and 108 on Linux, with a zero at the end. */
 const SOCKET_PATH_BYTES_MAX = 103
@@ -118,7 +119,7 @@ function isAlive(path: string): Promise<boolean> {
   })
 }
 
-/** Another process may have removed the socket of a dead one first. */
+/** Another process may have removed the socket first, or the whole directory. */
 function ignoreMissing(error: NodeJS.ErrnoException): void {
-  if (error.code !== 'ENOENT') throw error
+  if (!isGone(error)) throw error
 }

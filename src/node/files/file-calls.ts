@@ -2,7 +2,7 @@ import type { Stats } from 'node:fs'
 import fs, { type FileHandle } from 'node:fs/promises'
 
 /** The part of `fs.Stats` that can pass between threads. */
-type Status = Pick<Stats, 'mode' | 'size' | 'mtimeMs'>
+type Status = Pick<Stats, 'dev' | 'ino' | 'mode' | 'size' | 'mtimeMs'>
 
 /** Functions of `node:fs` whose arguments and results are small. */
 export interface PlainCalls {

@@ -1,12 +1,12 @@
 import { constants } from 'node:fs'
-import { mkdir } from 'node:fs/promises'
-import { dirname, join, resolve } from 'node:path'
+import { mkdir, realpath } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { TuttiError } from '../../base/errors.js'
-import { type Disk, type DiskEntry, type DiskFile, logError } from '../../log/disk.js'
+import { type Disk, type DiskEntry, type DiskFile, isGone, logError } from '../../log/disk.js'
 import { isLogFile } from '../../log/segment.js'
-import { lockDirectory } from './directory-lock.js'
 import { type FileCalls, POOL_CALLS } from './file-calls.js'
 import { FileThread } from './file-thread.js'
+import { LockedDirectory, type OpenDirectory, openForReading } from './open-directory.js'
 import { OpenFile } from './open-file.js'
 
 /**
@@ -14,25 +14,25 @@ import { OpenFile } from './open-file.js'
  * @param wantsThread  whether to use a thread of its own, if there is one to be had, instead of Node's pool
  */
 export async function openDirectory(dir: string, wantsThread = false): Promise<FileDisk> {
-  // Absolute, because the process may change its working directory.
-  const path = resolve(dir)
+  await mkdir(dir, { recursive: true })
+  // The process may change its working directory, and a deploy may switch a link on the way to the log.
+  const path = await realpath(dir)
   const calls = (wantsThread && (await FileThread.start())) || POOL_CALLS
-  let fd: number | undefined
+  let directory: OpenDirectory | undefined
   try {
-    await mkdir(path, { recursive: true })
-    fd = await calls.call('open', path, constants.O_DIRECTORY)
-    if (wantsThread && calls === POOL_CALLS && 'permission' in process) await checkMaySync(path, fd)
-    return new FileDisk(path, fd, await lockDirectory(path, fd), calls)
+    directory = await LockedDirectory.open(path, calls)
+    if (wantsThread && calls === POOL_CALLS && 'permission' in process) await checkMaySync(path, directory)
+    return new FileDisk(path, directory, calls)
   } catch (error) {
-    if (fd !== undefined) await calls.call('close', fd)
+    await directory?.close()
     await calls.end()
     throw error
   }
 }
 
 /** The permission model of recent Node.js versions refuses every sync, except on the log's own thread. */
-async function checkMaySync(path: string, fd: number): Promise<void> {
-  await POOL_CALLS.call('fsync', fd).catch(cause => {
+async function checkMaySync(path: string, directory: OpenDirectory): Promise<void> {
+  await directory.sync().catch(cause => {
     if (cause.code !== 'ERR_ACCESS_DENIED') return
     const problem = `The log in ${path} cannot be synced to disk under the permission model of this Node.js version`
     throw new TuttiError('ERR_TUTTI_LOG', `${problem}. Start Node.js with --allow-worker.`, { cause })
@@ -41,21 +41,19 @@ async function checkMaySync(path: string, fd: number): Promise<void> {
 
 /** Opens a directory to read the log in it, which another process may be writing. */
 export async function readDirectory(dir: string): Promise<FileDisk> {
-  const path = resolve(dir)
-  return new FileDisk(path, await POOL_CALLS.call('open', path, constants.O_DIRECTORY), async () => {}, POOL_CALLS)
+  const path = await realpath(dir)
+  return new FileDisk(path, await openForReading(path, POOL_CALLS), POOL_CALLS)
 }
 
 class FileDisk implements Disk {
   readonly path: string
-  readonly #fd: number
-  readonly #unlock: () => Promise<void>
+  readonly #directory: OpenDirectory
   readonly #calls: FileCalls
   #isReleased = false
 
-  constructor(path: string, fd: number, unlock: () => Promise<void>, calls: FileCalls) {
+  constructor(path: string, directory: OpenDirectory, calls: FileCalls) {
     this.path = path
-    this.#fd = fd
-    this.#unlock = unlock
+    this.#directory = directory
     this.#calls = calls
   }
 
@@ -64,6 +62,7 @@ class FileDisk implements Disk {
   }
 
   async list(folder = ''): Promise<DiskEntry[]> {
+    await this.#directory.ensure()
     const names = await this.#calls.call('readdir', join(this.path, folder))
     return (await Promise.all(names.map(name => this.#examine(folder, name)))).flat()
   }
@@ -89,7 +88,7 @@ class FileDisk implements Disk {
       return [{ name, bytes: stats.size }]
     } catch (error) {
       if (!isLogFile(name)) return []
-      if (!isMissing(error)) throw logError(this, join(folder, name), error)
+      if (!isGone(error)) throw logError(this, join(folder, name), error)
       if (await this.#isLink(path))
         throw logError(this, join(folder, name), 'it is a link to a file that does not exist')
       // The owner of the log has deleted the file meanwhile.
@@ -114,6 +113,7 @@ class FileDisk implements Disk {
   }
 
   async open(name: string, bytes: number): Promise<DiskFile> {
+    await this.#directory.ensure()
     const path = join(this.path, name)
     // A new file replaces a link, not the file that the link points to.
     if (bytes === 0 && (await this.#isLink(path))) await this.remove(name)
@@ -145,15 +145,14 @@ class FileDisk implements Disk {
 
   async sync(): Promise<void> {
     // Windows cannot sync a directory, and needs no such call.
-    if (process.platform !== 'win32') await this.#calls.call('fsync', this.#fd)
+    if (process.platform !== 'win32') await this.#directory.sync()
   }
 
   async release(): Promise<void> {
     if (this.#isReleased) return
     this.#isReleased = true
     try {
-      await this.#unlock()
-      await this.#calls.call('close', this.#fd)
+      await this.#directory.close()
     } finally {
       await this.#calls.end()
     }
@@ -169,13 +168,11 @@ class FileDisk implements Disk {
       const { mode, mtimeMs } = await this.#calls.call('lstat', path)
       return { type: mode & constants.S_IFMT, mtimeMs }
     } catch (error) {
-      if (isMissing(error)) return undefined
+      if (isGone(error)) return undefined
       throw error
     }
   }
 }
-
-const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT'
 
 /** The time of day, as a part of a file's name. */
 export const fileStamp = (): string => new Date().toISOString().replaceAll(/[:.]/g, '-')
