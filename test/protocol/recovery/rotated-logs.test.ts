@@ -1,5 +1,7 @@
 import { ReplicatedMap } from 'tutti/map'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { TuttiError } from '../../../src/base/errors.js'
+import { LogWriter } from '../../../src/log/log-writer.js'
 import { logFilesOf, replaceFile } from '../../../src/sim/damage.js'
 import type { SimDisk } from '../../../src/sim/sim-disk.js'
 import { FORMS, type FormName } from '../../contract/forms.js'
@@ -90,6 +92,21 @@ describe.each(Object.keys(JOBS))('after %s', job => {
     expect(errors).toEqual([expect.stringMatching(/^ERR_TUTTI_LOG_CORRUPT: .*keep log rotation/)])
     expect(site.groups.a.view.members).toHaveLength(2)
   })
+})
+
+test.each([
+  ['default', { log: { dir: 'log' }, expect: 1, quorumMin: 1 }],
+  ['byzantine', {}],
+] as const)('a member whose log reports a further fault while it stops leaves once (%s)', async (form, options) => {
+  const start = vi.spyOn(LogWriter.prototype, 'start')
+  onTestFinished(() => start.mockRestore())
+  const { site } = await stocked(form, options)
+  const events: string[] = []
+  for (const group of site.all) for (const event of ['error', 'left']) group.on(event, () => events.push(event))
+  const [handler] = start.mock.lastCall!
+  for (let i = 0; i < 2; i++) handler.lost(new TuttiError('ERR_TUTTI_LOG_CORRUPT', 'a file is gone'))
+  await site.run(2_000)
+  expect(events).toEqual(['error', 'left'])
 })
 
 test('a dedicated server notices the loss of an earlier segment', async () => {
