@@ -12,7 +12,10 @@ export interface Reader extends Pick<UnreadStats, 'kind' | 'subject'> {
   readonly isBehind: boolean
   /** The number of messages that it has not taken. */
   readonly unread: number
-  /** The part of `unread` that waits for this reader itself, and not behind another one. */
+  /**
+   * The part of `unread` that waits for this reader itself, and not behind another one. It is 0 once no further message
+   * can come, so that the member does not keep a reader that the application has dropped.
+   */
   readonly backlog: number
   /** Whether a loop or a callback has taken something, and has not asked for more. */
   readonly isBusy: boolean

@@ -87,12 +87,37 @@ test('a full subscription counts the messages behind it, and the one that it hol
   expect(await slowReaders()).toEqual([expect.stringContaining("the callback of the subscription 'order'")])
 })
 
-test('hung subscriptions with one pattern share a warning, whatever their overflow', async () => {
+test('hung subscriptions with one pattern share a warning', async () => {
   const { sim, busB, feed } = await shop()
-  for (let i = 0; i < 5; i++) void loop(busB.subscribe('order', { overflow: 'latest' }), never)
+  for (let i = 0; i < 5; i++) void loop(busB.subscribe('order'), never)
   await feed(3)
   await sim.run(12_000)
   expect(await slowReaders()).toEqual([expect.stringContaining("the loop over the subscription 'order'")])
+})
+
+test.each(['latest', 'drop-oldest'] as const)('a subscription with overflow %s is never behind', async overflow => {
+  const { sim, b, busA, busB, feed } = await shop()
+  await sim.until(busA.publish('order', 'retained', { retain: true }))
+  busB.subscribe('order', { overflow, highWaterMark: 1, callback: () => sim.sleep(15_000) })
+  await feed(3)
+  await sim.run(12_000)
+  expect([b.stats().unread, await slowReaders()]).toEqual([[], []])
+})
+
+test('the readers of a closed map or bus are forgotten, and still yield what is unread', async () => {
+  const { sim, a, b, busB, feed } = await shop()
+  const [atA, atB] = await sim.until(Promise.all([a, b].map(group => ReplicatedMap.open(group, 'prices'))))
+  const watcher = atB.watch()
+  busB.subscribe('order')
+  await feed(1)
+  await sim.until(atA.set('pears', 1))
+  await sim.run(2_000)
+  expect(b.stats().unread).toHaveLength(2)
+  atB.close()
+  busB.close()
+  await sim.run(2_000)
+  expect(b.stats().unread).toEqual([])
+  expect((await watcher.next()).value).toMatchObject({ key: 'pears' })
 })
 
 test('readers that nobody has begun to read, or reads with single calls, are listed without a warning', async () => {

@@ -147,6 +147,7 @@ export class TopicSubscription implements Subscription, Reader {
   }
 
   get backlog(): number {
+    if (this.#isEnded) return 0
     return this.#isFull ? this.unread : this.#buffered()
   }
 
@@ -227,7 +228,7 @@ export class TopicSubscription implements Subscription, Reader {
     const ahead = this.#ahead
     if (ahead !== undefined) ahead.bytesLeft -= bytesOf(publication)
     if (this.#readers.size > 0) this.#serve()
-    if (!hadUnread && this.#backlog.size > 0) this.#feed.internals().backlogs.onBehind(this)
+    if (!hadUnread && this.#backlog.size > 0) this.#onBehind()
     if (this.#isFull || this.#load() < this.#highWaterMark || this.#intake === 'draining') return false
     if (ahead !== undefined && this.#load() < ahead.load && ahead.bytesLeft > 0) return false
     this.#isFull = this.slowsPublishers || this.#catchUps > this.#laggedAt
@@ -281,7 +282,7 @@ export class TopicSubscription implements Subscription, Reader {
     this.#retained = start
     this.#retainedRead = 0
     this.#serve()
-    if (!hadUnread && this.#hasUnread()) this.#feed.internals().backlogs.onBehind(this)
+    if (!hadUnread && this.#hasUnread()) this.#onBehind()
     this.#reportProgress()
   }
 
@@ -353,6 +354,11 @@ export class TopicSubscription implements Subscription, Reader {
     const rests = ++this.#rests
     await nextTurn()
     if (!this.#isResting && rests === this.#rests) this.#restsSinceMs = undefined
+  }
+
+  /** A reader that drops messages may always have unread ones, although none of them is old. */
+  #onBehind(): void {
+    if (this.slowsPublishers) this.#feed.internals().backlogs.onBehind(this)
   }
 
   #onCaughtUp(): void {

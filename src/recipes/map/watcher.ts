@@ -111,7 +111,7 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
   }
 
   get backlog(): number {
-    return this.#count
+    return this.#isEnded ? 0 : this.#count
   }
 
   get isBusy(): boolean {
