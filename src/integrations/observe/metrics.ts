@@ -1,5 +1,24 @@
-import type { DiskFault, Group, RequestStats, Sending, SendLimit, Stats, UnreadStats } from 'tutti'
+import type { DiskFault, Group, MemberReport, RequestStats, Sending, SendLimit, Stats, UnreadStats } from 'tutti'
 import { warnOfForeignGroup } from '../../base/foreign-group.js'
+
+/** What one scrape reads from a member. Both parts can be costly, because they list every reader that is behind. */
+interface Sample {
+  readonly group: Group
+  readonly stats: Stats
+  readonly report: MemberReport
+}
+
+export const sampleOf = (group: Group): Sample => ({ group, stats: group.stats(), report: group.internals.ownReport })
+
+const sharedSamples = new Map<Group, Sample>()
+
+/** A registry or a meter asks each metric by itself, but all of them in one go. So these calls share a sample. */
+function sharedSampleOf(group: Group): Sample {
+  if (sharedSamples.size === 0) queueMicrotask(() => sharedSamples.clear())
+  const sample = sharedSamples.get(group) ?? sampleOf(group)
+  sharedSamples.set(group, sample)
+  return sample
+}
 
 /** A metric that can be read from any group, with one value for each set of labels. */
 export interface Metric {
@@ -9,7 +28,7 @@ export interface Metric {
   readonly type: 'counter' | 'gauge' | 'histogram'
   /** How `prom-client` combines the workers of a cluster. Default: 'sum'. */
   readonly aggregator?: Aggregator
-  read(group: Group): readonly Value[]
+  read(sample: Sample): readonly Value[]
 }
 
 type Aggregator = 'sum' | 'min' | 'max'
@@ -65,17 +84,17 @@ const COUNTERS: Record<Exclude<NumericStat, 'droppedPackets' | keyof Sending>, [
 type Reading = number | boolean | readonly Value[] | undefined
 
 /** Labels each value of a reading with the name of its group. */
-function valuesOf({ name }: Group, reading: Reading = []): Value[] {
+function valuesOf({ group: { name } }: Sample, reading: Reading = []): Value[] {
   const values = typeof reading === 'object' ? reading : [{ labels: {}, value: Number(reading) }]
   return values.map(value => ({ ...value, labels: { group: name, ...value.labels } }))
 }
 
-function gauge(name: string, aggregator: Aggregator, help: string, read: (group: Group) => Reading): Metric {
-  return { name: `tutti_${name}`, help, type: 'gauge', aggregator, read: group => valuesOf(group, read(group)) }
+function gauge(name: string, aggregator: Aggregator, help: string, read: (sample: Sample) => Reading): Metric {
+  return { name: `tutti_${name}`, help, type: 'gauge', aggregator, read: sample => valuesOf(sample, read(sample)) }
 }
 
 function counter(name: string, help: string, read: (stats: Stats) => Reading): Metric {
-  return { name: `tutti_${name}_total`, help, type: 'counter', read: group => valuesOf(group, read(group.stats())) }
+  return { name: `tutti_${name}_total`, help, type: 'counter', read: sample => valuesOf(sample, read(sample.stats)) }
 }
 
 /** 1 for the current state, and 0 for the others. */
@@ -114,8 +133,7 @@ function seriesOf(
   return named.map(member => ({ labels: { member }, value: read(member) }))
 }
 
-function readSlowReaders(group: Group): Value[] {
-  const { slowReaders } = group.stats()
+function readSlowReaders({ group, stats: { slowReaders } }: Sample): Value[] {
   return seriesOf(group, namedReaders, slowReaders, member => Number(slowReaders.includes(member)))
 }
 
@@ -123,8 +141,8 @@ function readSlowReaders(group: Group): Value[] {
 const namedLaggards = new WeakMap<Group, readonly string[]>()
 
 /** This member and those that have lagged. A series for every pair of members would be too many in a large group. */
-function readLags(group: Group): Value[] {
-  const lagsMs = new Map(Object.entries(group.stats().lagMs))
+function readLags({ group, stats }: Sample): Value[] {
+  const lagsMs = new Map(Object.entries(stats.lagMs))
   const names = [...lagsMs].flatMap(([name, ms]) => (ms > 0 || name === group.self.name ? name : []))
   return seriesOf(group, namedLaggards, names, member => (lagsMs.get(member) ?? 0) / 1_000)
 }
@@ -132,8 +150,7 @@ function readLags(group: Group): Value[] {
 const READER_KINDS: readonly UnreadStats['kind'][] = ['subscription', 'loop', 'watcher']
 
 /** Subjects are no labels, because an application may subscribe to any number of patterns. */
-function readUnread(group: Group): Value[] {
-  const { unread } = group.stats()
+function readUnread({ stats: { unread } }: Sample): Value[] {
   return READER_KINDS.map(kind => {
     const longest = unread.find(reader => reader.kind === kind)
     return { labels: { reader: kind }, value: (longest?.behindMs ?? 0) / 1_000 }
@@ -143,8 +160,7 @@ function readUnread(group: Group): Value[] {
 /** The members that `tutti_absent_seat` has named. */
 const namedSeats = new WeakMap<Group, readonly string[]>()
 
-function readAbsentSeats(group: Group): Value[] {
-  const { seats = [], seat } = group.internals.ownReport
+function readAbsentSeats({ group, report: { seats = [], seat } }: Sample): Value[] {
   // A member without a view reports every seat as absent, even its own.
   const absent = seats.filter(({ id, member, isFormer }) => member === 'absent' && !isFormer && id !== seat)
   const names = [...new Set(seats.map(({ name }) => name))]
@@ -162,8 +178,8 @@ const byOutcome = (counts: Readonly<Record<string, number>>): Value[] =>
   Object.entries(counts).map(([outcome, value]) => ({ labels: { outcome }, value }))
 
 const requestGauge = (field: 'open' | 'waiting' | 'running' | 'queued', help: string): Metric =>
-  gauge(`requests_${field}`, 'sum', help, group =>
-    byRequestKind(group.stats(), kind => [{ labels: {}, value: kind[field] }]),
+  gauge(`requests_${field}`, 'sum', help, ({ stats }) =>
+    byRequestKind(stats, kind => [{ labels: {}, value: kind[field] }]),
   )
 
 const REQUEST_DURATION = 'tutti_request_duration_seconds'
@@ -184,34 +200,40 @@ function readDurations({ outcomes, durations: { buckets, sumMs } }: RequestStats
 }
 
 export const METRICS: readonly Metric[] = [
-  gauge('members', 'max', 'Members of the view', ({ view }) => view.members.length),
-  gauge('view_id', 'max', 'Number of the view', ({ view }) => view.id),
-  gauge('has_quorum', 'min', '1 if this member hears from a quorum of its view', ({ hasQuorum }) => hasQuorum),
-  gauge('has_view', 'min', '1 if this member is in a view', ({ internals }) => internals.ownReport.place !== null),
+  gauge('members', 'max', 'Members of the view', ({ group }) => group.view.members.length),
+  gauge('view_id', 'max', 'Number of the view', ({ group }) => group.view.id),
+  gauge('has_quorum', 'min', '1 if this member hears from a quorum of its view', ({ group }) => group.hasQuorum),
+  gauge('has_view', 'min', '1 if this member is in a view', ({ report }) => report.place !== null),
   gauge('absent_seat', 'max', '1 for each seat whose server is not with this member', readAbsentSeats),
-  gauge('missing_servers', 'max', 'Servers that the view lacks, by the option `servers`', group => {
-    const { servers } = group.internals.ownReport
-    return servers && Math.max(0, servers.expected - servers.present)
-  }),
+  gauge(
+    'missing_servers',
+    'max',
+    'Servers that the view lacks, by the option `servers`',
+    ({ report: { servers } }) => servers && Math.max(0, servers.expected - servers.present),
+  ),
   gauge(
     'is_leader',
     'sum',
     '1 at `group.leader`. It does not show the leader of a job',
-    ({ leader, self }) => leader?.incarnation === self.incarnation,
+    ({ group: { leader, self } }) => leader?.incarnation === self.incarnation,
   ),
-  gauge('blocked', 'max', '1 if messages have waited for more than half a second', group => !!blocks.get(group)?.size),
+  gauge(
+    'blocked',
+    'max',
+    '1 if messages have waited for more than half a second',
+    ({ group }) => !!blocks.get(group)?.size,
+  ),
   gauge(
     'send_bytes_per_second',
     'sum',
     'Bytes of messages and repairs in the last second',
-    group => group.stats().bytesPerSecond,
+    ({ stats }) => stats.bytesPerSecond,
   ),
-  gauge('round_trip_seconds', 'max', 'Round trip to the slowest receiver', group => {
-    const { roundTripMs } = group.stats()
-    return roundTripMs === null ? undefined : Math.round(1_000 * roundTripMs) / 1e6
-  }),
-  gauge('send_limited', 'max', '1 for what has held this sender back for most of the last second', group =>
-    stateSet('by', SEND_LIMITS, group.stats().limitedBy),
+  gauge('round_trip_seconds', 'max', 'Round trip to the slowest receiver', ({ stats: { roundTripMs } }) =>
+    roundTripMs === null ? undefined : Math.round(1_000 * roundTripMs) / 1e6,
+  ),
+  gauge('send_limited', 'max', '1 for what has held this sender back for most of the last second', ({ stats }) =>
+    stateSet('by', SEND_LIMITS, stats.limitedBy),
   ),
   gauge(
     'slow_reader',
@@ -226,31 +248,26 @@ export const METRICS: readonly Metric[] = [
     readLags,
   ),
   gauge('unread_seconds', 'max', "The longest time for which one of this member's readers has been behind", readUnread),
-  gauge('disk_fault', 'max', "1 while the disk of this member's log has that fault", group =>
-    stateSet('fault', DISK_FAULTS, group.stats().diskFault),
+  gauge('disk_fault', 'max', "1 while the disk of this member's log has that fault", ({ stats }) =>
+    stateSet('fault', DISK_FAULTS, stats.diskFault),
   ),
-  gauge('awaited_disks', 'max', 'Failed disks for which the group waits', group => group.stats().awaitedDisks.length),
-  gauge(
-    'memory_used_ratio',
-    'max',
-    'Live memory as a share of its limit',
-    ({ internals }) => internals.ownReport.memory?.share,
-  ),
+  gauge('awaited_disks', 'max', 'Failed disks for which the group waits', ({ stats }) => stats.awaitedDisks.length),
+  gauge('memory_used_ratio', 'max', 'Live memory as a share of its limit', ({ report }) => report.memory?.share),
   gauge(
     'state_bytes',
     'max',
     "Memory of this member's copy of a map, of retained values, or of MQTT sessions",
-    ({ internals }) =>
-      Array.from(internals.memory.states.sizes, ([state, { bytes }]) => ({ labels: { state }, value: bytes })),
+    ({ group }) =>
+      Array.from(group.internals.memory.states.sizes, ([state, { bytes }]) => ({ labels: { state }, value: bytes })),
   ),
-  gauge('memory_level', 'max', "1 while this member's memory nears its quota, or has reached it", ({ internals }) =>
-    stateSet('level', ['high', 'full'], internals.ownReport.memory?.level ?? null),
+  gauge('memory_level', 'max', "1 while this member's memory nears its quota, or has reached it", ({ report }) =>
+    stateSet('level', ['high', 'full'], report.memory?.level ?? null),
   ),
   gauge(
     'faults_left',
     'min',
     'Further faulty members that a Byzantine group tolerates',
-    group => group.stats().health?.faultsLeft,
+    ({ stats }) => stats.health?.faultsLeft,
   ),
   ...Object.entries(COUNTERS).map(([key, [name, help]]) =>
     counter(name, help, stats => stats[key as keyof typeof COUNTERS]),
@@ -265,7 +282,7 @@ export const METRICS: readonly Metric[] = [
     name: REQUEST_DURATION,
     help: "Time from the call of this member's requests to their end",
     type: 'histogram',
-    read: group => valuesOf(group, byRequestKind(group.stats(), readDurations)),
+    read: sample => valuesOf(sample, byRequestKind(sample.stats, readDurations)),
   },
   requestGauge('open', "This member's requests that have been sent, and have no answer yet"),
   requestGauge('waiting', "This member's requests that wait for a responder, or behind the limit of open requests"),
@@ -280,8 +297,9 @@ const escaped = (text: string): string => text.replace(/[\\"\n]/g, found => (fou
 
 /** The metrics of a group in the text format of Prometheus, version 0.0.4. */
 export function metricsText(group: Group): string {
+  const sample = sampleOf(group)
   return METRICS.map(({ name, help, type, read }) => {
-    const lines = read(group).map(({ labels, value, metricName = name }) => {
+    const lines = read(sample).map(({ labels, value, metricName = name }) => {
       const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escaped(text)}"`)
       return `${metricName}{${pairs.join(',')}} ${value}\n`
     })
@@ -312,7 +330,7 @@ export function registerPrometheus(registry: PrometheusRegistry, group: Group | 
         type,
         aggregator,
         // Spread `metric` on each call, because the registry renames it when it uses the OpenMetrics format.
-        get: async () => ({ ...metric, values: [...groups].flatMap(read) }),
+        get: async () => ({ ...metric, values: [...groups].map(sharedSampleOf).flatMap(read) }),
         reset: () => {},
       }
       registry.registerMetric(metric as never)
@@ -347,7 +365,7 @@ export function registerOpenTelemetry(meter: OpenTelemetryMeter, group: Group | 
           ? meter.createObservableCounter(name.replace(/_total$/, ''), { description })
           : meter.createObservableGauge(name, { description })
       const observe: Observe = result => {
-        for (const { value, labels } of read(member)) result.observe(value, labels)
+        for (const { value, labels } of read(sharedSampleOf(member))) result.observe(value, labels)
       }
       instrument.addCallback(observe)
       return () => instrument.removeCallback(observe)
@@ -363,7 +381,7 @@ function withoutHistogram(metric: Metric): Metric[] {
   if (metric.type !== 'histogram') return [metric]
   return HISTOGRAM_SUFFIXES.map(suffix => {
     const name = metric.name + suffix
-    const read = (group: Group): Value[] => metric.read(group).filter(({ metricName }) => metricName === name)
+    const read = (sample: Sample): Value[] => metric.read(sample).filter(({ metricName }) => metricName === name)
     return { ...metric, name, type: 'counter', read }
   })
 }

@@ -7,8 +7,8 @@ import {
 import { AggregatorRegistry, Registry } from 'prom-client'
 import type { Group } from 'tutti'
 import { registerOpenTelemetry, registerPrometheus } from 'tutti/observe'
-import { beforeEach, expect, test } from 'vitest'
-import { METRICS, metricsText } from '../../../src/integrations/observe/metrics.js'
+import { beforeEach, expect, test, vi } from 'vitest'
+import { METRICS, metricsText, sampleOf } from '../../../src/integrations/observe/metrics.js'
 import { Feed, lanOf, SlowReader } from '../../setup/traffic.js'
 import { membersOf, newWorld } from '../../setup/world.js'
 
@@ -118,8 +118,35 @@ test('OpenTelemetry has the same counters as the group', async () => {
   const points = new Map(metrics.map(({ descriptor, dataPoints }) => [descriptor.name, dataPoints[0]]))
   expect(points.get('tutti_messages_delivered')).toMatchObject({ value: 40, attributes: { group: 'orders' } })
   expect(points.get('tutti_members')?.value).toBe(2)
-  expect(points.size).toBe(METRICS.filter(({ read }) => read(group).length > 0).length)
+  expect(points.size).toBe(METRICS.filter(({ read }) => read(sampleOf(group)).length > 0).length)
   await provider.shutdown()
+})
+
+test.each([
+  ['the text', () => async () => metricsText(group)],
+  [
+    'prom-client',
+    () => {
+      const registry = new Registry()
+      registerPrometheus(registry, group)
+      return () => registry.metrics()
+    },
+  ],
+  [
+    'OpenTelemetry',
+    () => {
+      const exporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE)
+      const reader = new PeriodicExportingMetricReader({ exporter, exportIntervalMillis: 1e9 })
+      registerOpenTelemetry(new MeterProvider({ readers: [reader] }).getMeter('tutti'), group)
+      return () => reader.collect()
+    },
+  ],
+])('each scrape of %s reads the member once', async (_, register) => {
+  const scrape = register()
+  const reads = [vi.spyOn(group, 'stats'), vi.spyOn(group.internals, 'ownReport', 'get')]
+  await scrape()
+  await scrape()
+  expect(reads.map(({ mock }) => mock.calls.length)).toEqual([2, 2])
 })
 
 test('a group that blocks is reported as blocked', { tags: 'slow' }, async () => {
