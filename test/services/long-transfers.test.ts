@@ -5,7 +5,7 @@ import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { HeldRecords } from '../../src/runtime/held-records.js'
 import { SMALL_WINDOW } from '../setup/world.js'
-import { allowWarnings } from '../warnings/warnings.js'
+import { allowWarnings, warningsOf } from '../warnings/warnings.js'
 
 const HELD_BYTES_MAX = 2_000
 
@@ -69,20 +69,39 @@ describe('a joiner that receives a long log while the others send', () => {
   })
 })
 
-test('an application that reads the log catches up with a faster sender, and holds no window closed before it reads', async () => {
-  sim = new Simulation({ seed: 7, packetBytes: 512, receiveBufferBytes: 65_536 })
-  const a = await open('a')
-  const b = await sim.join('orders', { packetBytes: 512, name: 'b', log: { dir: 'log' } })
-  void (async () => {
-    for (;;) await a.group.send('x'.repeat(400))
-  })()
-  await sim.runUntil(() => a.lines.length === 1_100)
-  void (async () => {
-    for await (const event of b) {
-      if (event.type === 'view') return void b.leave()
-      await sim.sleep(2)
-    }
-  })()
-  await sim.runUntil(() => a.group.view.members.length === 1 || a.lines.length === 4_000)
-  expect(a.lines.length).toBeLessThan(4_000)
+describe('an application that reads its log more slowly than a feed runs', () => {
+  /** The feed has 200 messages a second, and the application begins 1,100 behind. */
+  async function lagging(log = {}) {
+    sim = new Simulation({ seed: 7 })
+    const feeder = await sim.join('orders', { name: 'a', log: { dir: 'log', checkpointBytes: Infinity } })
+    const reader = await sim.join('orders', { name: 'b', log: { dir: 'log', ...log } })
+    const counts = { sent: 0, read: [] as number[], eachMs: 20 }
+    feeder.on('message', () => counts.sent++)
+    void (async () => {
+      for (;;) await Promise.all([feeder.send('x'.repeat(4_000)), sim.sleep(5)])
+    })()
+    await sim.runUntil(() => counts.sent >= 1_100)
+    void (async () => {
+      for await (const event of reader) {
+        if (event.type === 'message') counts.read.push(event.index)
+        await sim.sleep(counts.eachMs)
+      }
+    })()
+    return counts
+  }
+
+  test('does not slow the feed down, and gets every message once it is faster', async () => {
+    const counts = await lagging()
+    await sim.run(10_000)
+    expect(counts.sent - 1_100).toBeGreaterThan(1_900)
+    counts.eachMs = 0
+    await sim.runUntil(() => counts.read.length >= counts.sent)
+    expect(counts.read).toEqual(counts.read.map((_, i) => i + 1))
+  })
+
+  test('is named as the reason why the log grows', async () => {
+    await lagging({ checkpointBytes: 1 << 20 })
+    await sim.run(15_000)
+    expect(await warningsOf('TUTTI_LOG_LARGE')).toEqual([expect.stringContaining('the application')])
+  })
 })

@@ -7,7 +7,6 @@ import type { HistoryRecord } from '../../log/history.js'
 import { history } from '../../log/history.js'
 import { firstMessagesOf, MESSAGES_HEAD_BYTES, senderIn } from '../../log/messages-record.js'
 import { publish } from '../../protocol/view/published.js'
-import { CatchUpThrottle } from '../../runtime/catch-up-throttle.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import type { Journal } from '../../runtime/journal.js'
@@ -16,11 +15,6 @@ import type { AgreedView } from '../../wire/view-codec.js'
 
 /** The application receives events as they arrive once it is at most this many records behind. */
 const LAG_MAX = 1_000
-/**
- * How long senders wait for an application that reads nothing more from the log. It may be waiting for a send of its
- * own.
- */
-const IDLE_MS = 250
 
 /** One pass of the application through the log. It begins when the application has processed all earlier events. */
 interface Reading {
@@ -35,7 +29,8 @@ interface Reading {
 
 /**
  * Reads the log for the application: the last checkpoint and the messages since then, or only those that the
- * application has missed. Nothing is read before the application listens, and nothing is kept in memory.
+ * application has missed. Nothing is read before the application listens, and nothing is kept in memory. So no sender
+ * waits for an application that reads the log, however slow it is.
  */
 export class Replay {
   /** What the next `recovered` event reports as removed. */
@@ -55,9 +50,6 @@ export class Replay {
   #orphans = 0
   /** The reading that has not caught up, or null. An earlier one may still give the application what is left of it. */
   #reading: Reading | null = null
-  /** Null unless the application is catching up. */
-  #throttle: CatchUpThrottle | null = null
-  #readBytes = 0
   #isRewinding = false
   #hasFailed = false
   readonly #published = new WeakMap<AgreedView, View>()
@@ -87,13 +79,6 @@ export class Replay {
         this.#context.unread.consume(event)
       }
     }
-  }
-
-  /** The application will read these new messages from the log. */
-  postpone(delivery: Delivery): void {
-    const consume = () => this.#context.unread.consume(delivery)
-    if (this.#throttle === null) consume()
-    else this.#throttle.consume(delivery.bytes, consume)
   }
 
   /** Messages with a higher index are not those of the group. */
@@ -166,14 +151,12 @@ export class Replay {
         reading.last = this.#journal.last
         this.#readTo = reading.lastIndex = Math.max(deliveredIndex, reading.position)
         this.#reading = null
-        this.#endThrottle()
         first = goLive()
       }
       const upTo = reading === this.#reading ? delivered : reading.last
       if (upTo >= next) await this.#journal.whenWritten(upTo)
       for await (const entries of history(port, persisted, next - 1, upTo, { asOf: reading.last })) {
         if (reading.isStopped) return
-        if (reading === this.#reading) this.#advance(entries)
         const batch = entries.flatMap(entry => this.#deliveryOf(entry, reading) ?? [])
         for (const { count } of batch) replayed += count
         if (batch.length > 0) yield batch
@@ -186,26 +169,6 @@ export class Replay {
     this.removed = undefined
     const recovered: RecoveredEvent = { type: 'recovered', replayed, orphans, cutBytes: port.cutBytes, ...removed }
     return [recovered, ...first]
-  }
-
-  #advance(entries: readonly HistoryRecord[]): void {
-    const bytes = entries.reduce((sum, { record }) => sum + record.body.length, 0)
-    this.#readBytes += bytes
-    if (this.#throttle === null) this.#endThrottleIfIdle()
-    this.#throttle ??= new CatchUpThrottle(0)
-    this.#throttle.advance(bytes)
-  }
-
-  #endThrottleIfIdle(): void {
-    const before = this.#readBytes
-    this.#context.driver.after(IDLE_MS, () =>
-      this.#readBytes === before ? this.#endThrottle() : this.#endThrottleIfIdle(),
-    )
-  }
-
-  #endThrottle(): void {
-    this.#throttle?.end()
-    this.#throttle = null
   }
 
   /** Brings the application to a state that the messages of the log can follow. Returns the index of that state. */

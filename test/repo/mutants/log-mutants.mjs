@@ -121,13 +121,6 @@ export const logMutants = [
     'protocol/recovery/failed-disks',
   ),
   mutant(
-    'lets the senders outrun an application that reads the log',
-    'services/transfer/replay.ts',
-    'if (this.#throttle === null) consume()',
-    'if (delivery) consume()',
-    'services/long-transfers',
-  ),
-  mutant(
     'answers a ballot before the promise is on disk (R4)',
     'runtime/journal.ts',
     'for (const { act } of pendingVotes) this.whenSynced(act)',
