@@ -3,18 +3,16 @@ import { STATUS_MS } from '../../wire/timing.js'
 
 /** A query is repeated after this many round trips, or this many times the wait so far. */
 const BACKOFF = 3
-/** The origin has this many round trips to answer, but at most a heartbeat interval. */
-const PATIENCE_TRIPS = 8
-/** On a LAN, a busy origin needs far longer than its round trip. */
+/** The least time that the origin has to answer. On a LAN, a busy origin needs far longer than its round trip. */
 const PATIENCE_MS_MIN = 30
-/** How long one copy of a packet may take to leave the origin: a full packet on a link of 12 Mbit/s. */
-const COPY_MS = 1
 
 export interface HearsayTiming {
   /** Whether the view is so large that members wait before they send feedback. */
   readonly suppresses: boolean
   /** The round trip to a member. */
   toMs(rank: number): number
+  /** The longest time that the link of a member can need for that many bytes. */
+  sendingMsMax(rank: number, bytes: number): number
 }
 
 export interface HearsayEffects {
@@ -48,16 +46,16 @@ interface Doubt {
 export class Hearsay {
   /** When the caller must call `tick`. */
   deadlineMs = Number.POSITIVE_INFINITY
-  readonly #copies: number
+  readonly #bytesPerPacket: number
   readonly #timing: HearsayTiming
   readonly #effects: HearsayEffects
   /** By origin. */
   readonly #doubts = new Map<number, Doubt>()
   readonly #silentOrigins = new Set<number>()
 
-  /** @param copies  how often each packet leaves its origin */
-  constructor(copies: number, timing: HearsayTiming, effects: HearsayEffects) {
-    this.#copies = copies
+  /** @param bytesPerPacket  what all copies of a full packet take on the link of its origin */
+  constructor(bytesPerPacket: number, timing: HearsayTiming, effects: HearsayEffects) {
+    this.#bytesPerPacket = bytesPerPacket
     this.#timing = timing
     this.#effects = effects
   }
@@ -104,8 +102,8 @@ export class Hearsay {
     }
     if (nowMs < doubt.dueAtMs) return true
     // The answer waits behind the copies for all other members.
-    const queuedMs = missing * this.#copies * COPY_MS
-    const endMs = doubt.sinceMs + Math.min(Math.max(PATIENCE_TRIPS * tripMs, PATIENCE_MS_MIN, queuedMs), STATUS_MS)
+    const queuedMs = this.#timing.sendingMsMax(origin, missing * this.#bytesPerPacket)
+    const endMs = doubt.sinceMs + Math.min(Math.max(queuedMs, PATIENCE_MS_MIN), STATUS_MS)
     if (nowMs >= endMs) {
       this.#silentOrigins.add(origin)
       this.#effects.onBelieved(origin, doubt.last)

@@ -12,6 +12,8 @@ export const SMALL_GROUP = 8
 /** The estimate before the first measurement. */
 const INITIAL_MS = 10
 const UNMEASURED = -1
+/** A round trip is measured with two heartbeats. With their headers, they take about this much of a link. */
+const ROUND_TRIP_BYTES = 256
 /** A sample counts as at most this many times the estimate. */
 const OUTLIER = 4
 /** The resolution of timers. Shorter random waits would all end at the same tick and suppress nothing. */
@@ -93,6 +95,12 @@ export class RoundTrip {
   /** The round trip to a member, or the typical one if it has not been measured. */
   toMs(rank: number): number {
     return this.#estimatesMs[rank] >= 0 ? Math.max(TICK_MS, this.#estimatesMs[rank]) : this.typicalMs
+  }
+
+  /** The longest time that the link of a member can need for that many bytes: a slower one would lengthen the trip. */
+  sendingMsMax(rank: number, bytes: number): number {
+    const tripMs = this.#estimatesMs[rank] >= 0 ? this.#estimatesMs[rank] : this.typicalMs
+    return (tripMs * bytes) / ROUND_TRIP_BYTES
   }
 
   /** `groupMs`, but infinite before the first measurement. */

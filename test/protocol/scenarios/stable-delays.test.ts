@@ -103,6 +103,19 @@ describe('with peers', () => {
     expect(census.take().repair).toBeUndefined()
   })
 
+  test.each([
+    [3, 1],
+    [3, 2],
+    [4, 1],
+    [6, 2],
+    [9, 4],
+  ])('nothing is resent among %i members whose links all have %i Mbit/s', async (size, megabits) => {
+    const links = { bytesPerMs: 125 * megabits }
+    const { sim, groups, census } = await lan(size, { ...PEERS, failureTimeoutMs: 3_000 }, { links })
+    await sim.until(groups.at(-1).send(new Uint8Array(10_000), SAFE_TOTAL))
+    expect(census.take().repair).toBeUndefined()
+  })
+
   test('the first window counts the copies, so others do not wait long behind it', async () => {
     const { sim, groups, timed } = await lan(9, PEERS)
     sim.shape({ bytesPerMs: 12_500 }, groups[1].self.name)

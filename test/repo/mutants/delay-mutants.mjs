@@ -33,7 +33,7 @@ export const delayMutants = [
   mutant('never asks an origin that was silent', HEARSAY, 'this.#silentOrigins.delete(origin)', ''),
   mutant('repeats a query without a back-off', HEARSAY, 'Math.max(tripMs, nowMs - doubt.sinceMs)', 'tripMs'),
   mutant('waits a heartbeat for a stalled origin', HEARSAY, 'PATIENCE_MS_MIN = 30', 'PATIENCE_MS_MIN = 250'),
-  mutant('ignores the copies that wait at the origin', HEARSAY, 'COPY_MS = 1', 'COPY_MS = 0'),
+  mutant('ignores the copies that wait at the origin', HEARSAY, 'missing * this.#bytesPerPacket', '0'),
   mutant('repeats a repair for all peers', 'multicast/repair.ts', 'this.#sendsCopies &&', 'false &&'),
   mutant('ignores the copies of the first window', 'congestion/path.ts', ' / copies', ''),
   mutant('ignores the round trip for the first window', 'congestion/path.ts', '!this.isMeasured &&', 'false &&'),
