@@ -36,7 +36,8 @@ export class TransferSender {
 
   /** Size of the largest part that fits into a message. At least 1: a limit that is too small fails at the send. */
   partBytes(format = this.#format): number {
-    const room = this.payloadBytesMax - format.part(new Uint8Array(0)).length - LENGTH_BYTES
+    // A part may be a Buffer, whose envelope is longer than that of a Uint8Array.
+    const room = this.payloadBytesMax - format.part(Buffer.alloc(0)).length - LENGTH_BYTES
     return Math.max(1, Math.min(room, CHUNK_BYTES_MAX))
   }
 

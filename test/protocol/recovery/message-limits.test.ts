@@ -1,3 +1,5 @@
+import { TopicBus } from 'tutti/bus'
+import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { LoggedWorld } from '../../setup/logged-world.js'
 
@@ -32,4 +34,17 @@ test.each([
   const world = new LoggedWorld()
   await world.spawn('a', { log, limits: { messageBytesMax: bytes } })
   await expect(world.spawn('b', { log })).rejects.toThrow('limits.messageBytesMax')
+})
+
+test.each([300, 4_000, 70_000])('a joiner receives retained values that together exceed a limit of %d', async bytes => {
+  const sim = new Simulation({ seed: 1 })
+  const open = async name => new TopicBus(await sim.join('feed', { name, limits: { messageBytesMax: bytes } }))
+  const first = await open('a')
+  const topics = [...'12345'].map(line => `line.${line}`)
+  for (const topic of topics) await sim.until(first.publish(topic, new Uint8Array(0.75 * bytes), { retain: true }))
+  const received: string[] = []
+  const joiner = await open('b')
+  joiner.subscribe('line.*', { callback: ({ topic }) => void received.push(topic) })
+  await sim.run(1_000)
+  expect(received).toEqual(topics)
 })
