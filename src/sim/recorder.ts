@@ -5,7 +5,7 @@ import { Group } from '../group/group.js'
 import type { SendOptions } from '../runtime/send-options.js'
 import type { Sent } from '../runtime/send-queue.js'
 import { internalsOf } from './internals.js'
-import type { AgreementEvent, Payload, TraceCommand, TraceEvent, TraceLine } from './trace.js'
+import type { AgreementEvent, Payload, TraceCommand, TraceEvent, TraceLine, TraceMember } from './trace.js'
 
 type Body<T> = T extends unknown ? Omit<T, 'process' | 't'> : never
 
@@ -71,8 +71,11 @@ export class Recorder {
   get closingLines(): TraceLine[] {
     const group = this.#group
     if (!(group instanceof Group) || this.#isDead || this.#hasLeft || group.events.hasReader) return []
-    const { lineage, id } = group.view
-    return [{ process: this.#process, event: 'unread-view', lineage, id, incarnation: group.self.incarnation }]
+    const { lineage, id, members } = group.view
+    const { incarnation } = group.self
+    return [
+      { process: this.#process, event: 'unread-view', lineage, id, members: traceMembersOf(members), incarnation },
+    ]
   }
 
   /** Ends the record. The Group object of a crashed process may still emit events, which are ignored. */
@@ -200,8 +203,7 @@ export class Recorder {
     // The state of this member from before may differ from the group's.
     const reset = this.#hasView && stayed.length === 0 && members.length > 1
     this.#hasView = true
-    const plain = members.map(({ name, incarnation, voter }) => ({ name, incarnation, voter }))
-    this.#event({ event: 'view', lineage, id, members: plain, primary, transfer, reset, ...change })
+    this.#event({ event: 'view', lineage, id, members: traceMembersOf(members), primary, transfer, reset, ...change })
   }
 
   #onMessage(message: Message): void {
@@ -292,4 +294,6 @@ function payloadOf(data: Uint8Array | string): Payload {
   }
 }
 
+const traceMembersOf = (members: readonly Member[]): TraceMember[] =>
+  members.map(({ name, incarnation, voter }) => ({ name, incarnation, voter }))
 const namesIn = (members: readonly Member[]): string[] => members.map(({ name }) => name)

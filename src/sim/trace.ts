@@ -78,7 +78,13 @@ type MemberEvent =
       readonly reset?: boolean
     }
   /** The last line of a member whose application has no listener or loop: its view and its incarnation. */
-  | { readonly event: 'unread-view'; readonly lineage: string; readonly id: number; readonly incarnation: string }
+  | {
+      readonly event: 'unread-view'
+      readonly lineage: string
+      readonly id: number
+      readonly members: readonly TraceMember[]
+      readonly incarnation: string
+    }
   | {
       readonly event: 'message'
       readonly from: string
@@ -230,7 +236,7 @@ const COMMANDS: Record<string, Record<string, Check>> = {
 const EVENTS: Record<string, Record<string, Check>> = {
   ready: { name: string, incarnation: string, servers: optional(count) },
   view: { lineage: string, id: count, members, transfer: names, change: optional(change) },
-  'unread-view': { lineage: string, id: count, incarnation: string },
+  'unread-view': { lineage: string, id: count, members, incarnation: string },
   message: {
     from: string,
     incarnation: string,

@@ -152,7 +152,7 @@ export interface TracedProcess {
   /** Place in the trace where a view of it was last broken; -1 if none was. */
   brokenAt: number
   /** The member's last view and incarnation, if its application has no listener or loop in the end. */
-  unreadView?: (Pick<Stay, 'lineage' | 'id' | 'view'> & { readonly incarnation: string }) | undefined
+  unreadView?: (Pick<Stay, 'lineage' | 'id' | 'view' | 'members'> & { readonly incarnation: string }) | undefined
 }
 
 /** Identifies the life that sent a message. */

@@ -16,44 +16,42 @@ export const membershipPrecision: Checker = liveness('membership-precision', ({ 
   for (const live of groups.values()) if (2 * live.length > seats) judge(live, report)
 })
 
+type LastView = Pick<Stay, 'lineage' | 'id' | 'view' | 'members'>
+
 const lifeOf = ({ lives }: TracedProcess): Life => lives[lives.length - 1]
-const stayOf = (process: TracedProcess): Stay | undefined =>
-  process.unreadView ? undefined : lifeOf(process).stays.at(-1)
 /** The view in which the member has ended, whether or not its application has read that. */
-const lastViewOf = (process: TracedProcess): Pick<Stay, 'lineage' | 'id' | 'view'> | undefined =>
-  process.unreadView ?? stayOf(process)
+const lastViewOf = (process: TracedProcess): LastView | undefined => process.unreadView ?? lifeOf(process).stays.at(-1)
 const incarnationOf = (process: TracedProcess): string => (process.unreadView ?? lifeOf(process)).incarnation
 
 /** @param live  the live processes of one group */
 function judge(live: readonly TracedProcess[], report: Report): void {
   const staying = live.filter(({ isLeaving }) => !isLeaving)
   const leaving = new Set(live.filter(({ isLeaving }) => isLeaving).map(incarnationOf))
-  const stays = live.map(stayOf).filter(stay => stay !== undefined)
-  const able = stays.filter(stay => canGoOn(stay, live))
+  const able = live.flatMap(process => lastViewOf(process) ?? []).filter(last => canGoOn(last, live))
   // The expected view is the one with the most members among those that have a quorum.
-  const sizes = able.map(({ view }) => able.filter(stay => stay.view === view).length)
+  const sizes = able.map(({ view }) => able.filter(last => last.view === view).length)
   const whole = able[sizes.indexOf(Math.max(...sizes))]
   if (whole === undefined) return
   const expected = new Map(staying.map(process => [incarnationOf(process), process.name]))
+  const present = new Set(whole.members.map(({ incarnation }) => incarnation))
+  const strange = whole.members.filter(({ incarnation }) => !expected.has(incarnation) && !leaving.has(incarnation))
+  const missing = [...expected].flatMap(([incarnation, name]) => (present.has(incarnation) ? [] : name))
   for (const process of staying) {
-    const [stay, last] = [stayOf(process), lastViewOf(process)]
+    const last = lastViewOf(process)
     if (last === undefined) {
       // An application that does not read views has none in a trace of real processes.
-      if (!whole.incarnations.has(incarnationOf(process))) report(process.id, 'ended in no view')
+      if (!present.has(incarnationOf(process))) report(process.id, 'ended in no view')
     } else if (last.view !== whole.view) {
       report(process.id, `ended in ${text(last)}, while others are in ${text(whole)}`)
-    } else if (stay !== undefined) {
-      const strange = stay.members.filter(({ incarnation }) => !expected.has(incarnation) && !leaving.has(incarnation))
-      const missing = [...expected].filter(([incarnation]) => !stay.incarnations.has(incarnation))
-      if (strange.length > 0) report(process.id, `ended in ${text(stay)}, although ${namesOf(strange)} is not alive`)
-      if (missing.length > 0)
-        report(process.id, `ended in ${text(stay)}, without ${missing.map(([, name]) => name).join(' ')}`)
+    } else {
+      if (strange.length > 0) report(process.id, `ended in ${text(last)}, although ${namesOf(strange)} is not alive`)
+      if (missing.length > 0) report(process.id, `ended in ${text(last)}, without ${missing.join(' ')}`)
     }
   }
 }
 
 /** Whether the live voters that are still in this view are a quorum of it. */
-function canGoOn({ members, view }: Stay, live: readonly TracedProcess[]): boolean {
+function canGoOn({ members, view }: LastView, live: readonly TracedProcess[]): boolean {
   // A member without a view in its trace counts as a member of every view that lists it.
   const isThere = (process: TracedProcess): boolean => (lastViewOf(process)?.view ?? view) === view
   const there = new Set(live.filter(isThere).map(incarnationOf))
@@ -63,5 +61,5 @@ function canGoOn({ members, view }: Stay, live: readonly TracedProcess[]): boole
   )
 }
 
-const text = ({ lineage, id, members }: Pick<Stay, 'lineage' | 'id'> & Partial<Stay>): string =>
-  `view ${id}${members ? ` of ${namesOf(members)}` : ''} (lineage ${lineage.slice(-6)})`
+const text = ({ lineage, id, members }: LastView): string =>
+  `view ${id} of ${namesOf(members)} (lineage ${lineage.slice(-6)})`

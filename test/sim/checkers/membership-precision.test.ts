@@ -98,17 +98,17 @@ it('counts a member whose application does not read views', () => {
 })
 
 it.each([
-  ['has rejoined', 'a b c*', '4 as c*', []],
+  ['has rejoined', 'a b c*', '4 of a b c* as c*', []],
   [
     'stays behind',
     'a b c',
-    '2 as c',
-    ['c ended in view 2 (lineage x), while others are in view 4 of a b c (lineage x)'],
+    '2 of a b c as c',
+    ['c ended in view 2 of a b c (lineage x), while others are in view 4 of a b c (lineage x)'],
   ],
   [
     'is listed with its former incarnation',
     'a b c',
-    '4 as c*',
+    '4 of a b c as c*',
     expect.arrayContaining([expect.stringMatching(/without c/)]),
   ],
 ])('judges a member without a reader that %s', (_, members, end, findings) => {
@@ -118,6 +118,27 @@ it.each([
       b sees 4: ${members}
       c ends in ${end}, without a reader`),
   ).toEqual(findings)
+})
+
+it.each([
+  ['is whole', 'a b c', 'ends in 4 of a b c as c, without a reader', []],
+  [
+    'lacks a live member',
+    'a b',
+    'ends in 3 of a b c as c*, without a reader',
+    [/a .* without c/, /b .* without c/, /c ended in view 3/],
+  ],
+  ['keeps a dead member', 'a b c', 'crashes', [/a .* c is not alive/, /b .* c is not alive/]],
+])('judges a group without any reader that %s', (_, members, fate, findings) => {
+  expect(
+    whatIsWrong(`
+      a starts
+      b starts
+      c starts
+      a ends in 4 of ${members} as a, without a reader
+      b ends in 4 of ${members} as b, without a reader
+      c ${fate}`),
+  ).toEqual(findings.map(finding => expect.stringMatching(finding)))
 })
 
 it('distinguishes the groups in a trace', () => {

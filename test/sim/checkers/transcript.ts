@@ -28,7 +28,7 @@ import type { TraceLine } from '../../../src/sim/trace.js'
  *
  *   a sees 1: a b c? | a sees 1 of y: a b | a sees 2 with a b: a b c (its transfer) | a sees 2 aside: a (not primary)
  *   a sees 3: a b d; joined d, left c
- *   a ends in 3 as a*, without a reader
+ *   a ends in 3 of a* b as a*, without a reader
  *
  * Agreement on the successor of a view. A ballot is round.rank, and `as` gives the rank of the acceptor:
  *
@@ -71,8 +71,15 @@ function lineOf(text: string): TraceLine {
     [/^starts as one of (\d+)$/, servers => ({ process, event: 'ready', ...self, servers: Number(servers) })],
     [/^is misled in (\d+)$/, view => ({ process, event: 'misled', tag: TAG, lineage: 'x', view: Number(view) })],
     [
-      /^ends in (\d+) as (\S+), without a reader$/,
-      (id, now) => ({ process, event: 'unread-view', lineage: 'x', id: Number(id), incarnation: incarnationOf(now) }),
+      /^ends in (\d+) of (.+) as (\S+), without a reader$/,
+      (id, members, now) => ({
+        process,
+        event: 'unread-view',
+        lineage: 'x',
+        id: Number(id),
+        members: words(members).map(memberOf),
+        incarnation: incarnationOf(now),
+      }),
     ],
     [/^starts in (\S+)$/, group => ({ process, event: 'ready', ...self, group })],
     [
