@@ -70,10 +70,9 @@ export async function openUdpNetwork(
     if (!group) return new UdpNetwork(options, at, local, sending, undefined)
     const to = scoped(group, at)
     await checkRoute(at, to, options.port, local)
-    sending.promised
-      .setMulticastInterface(multicastInterface(at))
-      .setMulticastTTL(options.ttl ?? 1)
-      .setMulticastLoopback(true)
+    const { ttl = 1 } = options
+    sending.promised.setMulticastInterface(multicastInterface(at)).setMulticastTTL(ttl).setMulticastLoopback(true)
+    if (at.family === 6) sending.native?.setMulticastHops(ttl)
     if (options.isObserver) return new UdpNetwork(options, at, local, sending, undefined)
     // Windows cannot bind a multicast address.
     const address = process.platform === 'win32' ? (at.family === 6 ? '::' : '0.0.0.0') : to

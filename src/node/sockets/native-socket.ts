@@ -19,6 +19,7 @@ const SO_MEMINFO = 55
 const IPPROTO_IP = 0
 const IP_MULTICAST_ALL = 49
 const IPPROTO_IPV6 = 41
+const IPV6_MULTICAST_HOPS = 18
 const IPV6_V6ONLY = 26
 const IPV6_MULTICAST_ALL = 29
 const SOL_UDP = 17
@@ -154,6 +155,11 @@ export class NativeSocket {
   onlyOwnGroups(family: Family): void {
     if (family === 6) this.#set(IPPROTO_IPV6, IPV6_MULTICAST_ALL, 0)
     else this.#set(IPPROTO_IP, IP_MULTICAST_ALL, 0)
+  }
+
+  /** libuv takes a socket that it has not created for one of IPv4, so its `setMulticastTTL` has no effect on IPv6. */
+  setMulticastHops(hops: number): void {
+    if (!this.#set(IPPROTO_IPV6, IPV6_MULTICAST_HOPS, hops)) throw this.#failure('setsockopt')
   }
 
   /**

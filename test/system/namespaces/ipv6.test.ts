@@ -269,3 +269,14 @@ describe.runIf(isPossible)('an interface with several addresses (root)', () => {
     expect(second.sh('ss -Huan')).toContain('[fd77::2]:7475')
   })
 })
+
+test.runIf(isPossible).each([undefined, 0, 7])('`ttl: %s` sets the hop limit of multicasts (root)', async ttl => {
+  const { first } = await twoHosts()
+  first.nft(
+    'add table ip6 hops',
+    'add chain ip6 hops out { type filter hook output priority 0 ; }',
+    `add rule ip6 hops out ip6 daddr ${address} ip6 hoplimit ${ttl ?? 1} counter`,
+  )
+  await expect.poll(start(first, member({ address, ttl })).output).toMatch('view of 1')
+  expect(first.sh('nft list table ip6 hops')).toMatch(/counter packets [1-9]/)
+})
