@@ -43,6 +43,7 @@ const ADDED: readonly (readonly [release: string, features: number])[] = [
   ['0.7', features.unionOf(features.ANCESTRY, features.COMPACT_QUEUES, features.MESSAGE_WAITS)],
   ['0.8', features.TAIL_EPOCHS],
   ['0.9', features.unionOf(features.REQUEST_CANCELS, features.QUERIES, features.WAIT_ENDPOINTS)],
+  ['0.10', 0],
 ]
 const CURRENT = '0.11'
 
