@@ -40,7 +40,7 @@ const LAYERS = {
   reader: { layers: ['async', 'types'] },
   'on-demand-storage': { node: true },
   input: { layers: ['errors', 'types'], node: true },
-  'unknown-options': { layers: ['errors', 'input'], node: true },
+  'unknown-options': { layers: ['errors'] },
   slab: { layers: ['errors'] },
   members: {},
   'agreed-view': { layers: ['members'] },

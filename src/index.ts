@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import { readPath } from './base/input/paths.js'
 import type { NetworkPort } from './base/ports.js'
-import { warnOfUnknownOptions } from './base/unknown-options.js'
 import { waitingToJoin } from './group/diagnostics.js'
 import type { Group } from './group/group.js'
 import { Observer } from './group/observer.js'
@@ -37,7 +36,7 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
   warnOfEmptyPeers(checked)
   const clock = new NodeClock()
   const random = new NodeRandom()
-  const signals = checkSignals(options.leaveOn)
+  const signals = checkSignals(options.leaveOn, text => warn(checked, 'TUTTI_OPTION_IGNORED', text))
   const signatures = checked.byzantine && openSignatures(checked.name, checked.byzantine.key, checked.byzantine.members)
   const cipher = checked.keyring && (await loadCipher())
   const visited = new PersistentState()
@@ -73,12 +72,9 @@ export type ObserverOptions = Pick<
   'interface' | 'address' | 'port' | 'ttl' | 'peers' | 'secret' | 'plaintext'
 >
 
-const OBSERVER_OPTIONS = new Set(['interface', 'address', 'port', 'ttl', 'peers', 'secret', 'plaintext'])
-
-/** Opens an observer of the group with the name `group`. The options are those of `join`. */
+/** Opens an observer of the group with the name `group`. It accepts all options of `join`, so one object serves both. */
 export async function openObserver(group: string, options: ObserverOptions = {}): Promise<Observer> {
   const checked = checkOptions(group, options, 'observer', defaultAddress)
-  warnOfUnknownOptions('openObserver', options, OBSERVER_OPTIONS)
   warnOfEmptyPeers(checked)
   const cipher = checked.keyring && (await loadCipher())
   const port = checked.peers ? 0 : checked.port

@@ -1,5 +1,5 @@
 import { pino } from 'pino'
-import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
+import { rejectUnknownOptions } from '../../src/base/unknown-options.js'
 import type { Group } from '../../src/group/group.js'
 import { openGroup } from '../../src/group/open-group.js'
 import type { JoinOptions } from '../../src/runtime/join-options.js'
@@ -38,7 +38,7 @@ const QUIET = pino({ enabled: false }, { write() {} })
 
 /** Runs one scenario in the simulator. The figures depend on the seed, and not on the machine. */
 export async function simulateLinks(scenario: LinkScenario, options: SimulatedLinkOptions = {}): Promise<LinkFigures> {
-  warnOfUnknownOptions('simulateLinks', options, new Set(['seed', 'path', 'release', 'baseline']))
+  rejectUnknownOptions('simulateLinks', options, new Set(['seed', 'path', 'release', 'baseline']))
   checkScenario(scenario)
   const { members, becomesFar, hasRival, hasDeath, warmUpMs, measureMs } = scenario
   const sim = simulationOf(scenario, options)

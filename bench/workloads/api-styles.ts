@@ -1,4 +1,4 @@
-import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
+import { rejectUnknownOptions } from '../../src/base/unknown-options.js'
 import { mediansOf, type ThroughputFigures } from '../harness/figures.js'
 import type { Program, Shape } from '../harness/settings.js'
 import { figuresOf, type Periods, runTutti } from '../harness/throughput.js'
@@ -33,7 +33,7 @@ export const PROGRAM_NAMES: Readonly<Record<Program, string>> = {
 
 /** The ordinary ways to receive and send, in FIFO order, beside the fastest one. */
 export async function runW0(options: W0Options): Promise<ProgramResult[]> {
-  warnOfUnknownOptions(
+  rejectUnknownOptions(
     'runW0',
     options,
     new Set(['bytes', 'members', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),

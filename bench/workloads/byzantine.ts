@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
+import { rejectUnknownOptions } from '../../src/base/unknown-options.js'
 import type { ByzantineMemberSettings, ByzantineSample } from '../harness/byzantine-member.js'
 import { median } from '../harness/figures.js'
 import { Forked } from '../harness/forked.js'
@@ -37,7 +37,7 @@ const FAILOVER_SECONDS = 1.5
 
 /** The Byzantine mode with and without faults, interleaved with crash-tolerant total order. Returns medians. */
 export async function runW8(options: W8Options): Promise<ByzantineResult[]> {
-  warnOfUnknownOptions('runW8', options, new Set(['members', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']))
+  rejectUnknownOptions('runW8', options, new Set(['members', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']))
   const runs: ByzantineResult[] = []
   for (let i = 0; i < options.repetitions; i++) {
     for (const name of BYZANTINE_CASES) {

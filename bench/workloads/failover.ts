@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
+import { rejectUnknownOptions } from '../../src/base/unknown-options.js'
 import { Ensemble } from '../harness/ensemble.js'
 import { type Spread, spreadOf } from '../harness/figures.js'
 import { freeGroup } from '../harness/ports.js'
@@ -56,7 +56,7 @@ const CROWD = 10
 
 /** Failover and joins. Each repetition starts a new group and goes through all kinds of events. */
 export async function runW4(options: FailoverOptions = {}): Promise<FailoverResult> {
-  warnOfUnknownOptions('runW4', options, new Set(['members', 'repetitions', 'onRun']))
+  rejectUnknownOptions('runW4', options, new Set(['members', 'repetitions', 'onRun']))
   const { members = 4, repetitions = 10, onRun } = options
   const runs = new Map<Failover['event'], Run[]>()
   const quiet: number[] = []

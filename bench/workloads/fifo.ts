@@ -1,4 +1,4 @@
-import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
+import { rejectUnknownOptions } from '../../src/base/unknown-options.js'
 import type { ApiOption, Way } from '../harness/settings.js'
 import { runInTurn, type ThroughputOptions, type WorkloadResult } from '../harness/throughput.js'
 
@@ -8,8 +8,8 @@ export interface W1Options extends ThroughputOptions, ApiOption {
 }
 
 /** FIFO order. All members send as fast as flow control permits. */
-export function runW1(options: W1Options & { readonly members?: number }): Promise<WorkloadResult[]> {
-  warnOfUnknownOptions(
+export async function runW1(options: W1Options & { readonly members?: number }): Promise<WorkloadResult[]> {
+  rejectUnknownOptions(
     'runW1',
     options,
     new Set(['bytes', 'members', 'trains', 'api', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),
@@ -19,8 +19,8 @@ export function runW1(options: W1Options & { readonly members?: number }): Promi
 }
 
 /** One sender and one receiver. The figures are those of the receiver. */
-export function runOneToOne(options: W1Options): Promise<WorkloadResult[]> {
-  warnOfUnknownOptions(
+export async function runOneToOne(options: W1Options): Promise<WorkloadResult[]> {
+  rejectUnknownOptions(
     'runOneToOne',
     options,
     new Set(['bytes', 'trains', 'api', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
+import { rejectUnknownOptions } from '../../src/base/unknown-options.js'
 import { runEcho } from '../harness/echo.js'
 import { type Latency, latencyOf, median } from '../harness/figures.js'
 import { Forked } from '../harness/forked.js'
@@ -54,7 +54,7 @@ type Run = Latency & { readonly offeredPerSecond: number; readonly deliveredPerS
  * one timed message at a time, and is not the sequencer.
  */
 export async function runW3(options: LatencyOptions = {}): Promise<LatencyResult> {
-  warnOfUnknownOptions(
+  rejectUnknownOptions(
     'runW3',
     options,
     new Set(['members', 'bytes', 'samples', 'api', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),

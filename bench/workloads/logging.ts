@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { LogOptions } from 'tutti'
-import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
+import { rejectUnknownOptions } from '../../src/base/unknown-options.js'
 import { mediansOf, type ThroughputFigures } from '../harness/figures.js'
 import { figuresOf, type Periods, runTutti } from '../harness/throughput.js'
 
@@ -32,7 +32,7 @@ export interface LogResult {
 
 /** Measures safe messages in total order with and without message logs, which go into the temporary directory. */
 export async function runW6(options: W6Options): Promise<LogResult[]> {
-  warnOfUnknownOptions(
+  rejectUnknownOptions(
     'runW6',
     options,
     new Set(['bytes', 'members', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),

@@ -1,4 +1,4 @@
-import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
+import { rejectUnknownOptions } from '../../src/base/unknown-options.js'
 import { mediansOf, type ThroughputFigures } from '../harness/figures.js'
 import { whyNoNamespaces } from '../harness/namespaces/availability.js'
 import { Lan } from '../harness/namespaces/lan.js'
@@ -44,7 +44,7 @@ const PACKET_BYTES_MAX = 1500
  * way to each receiver. If network namespaces are not available, it returns the reason instead.
  */
 export async function runW5(options: LossOptions = {}): Promise<LossResult | { readonly skipped: string }> {
-  warnOfUnknownOptions(
+  rejectUnknownOptions(
     'runW5',
     options,
     new Set(['members', 'bytes', 'lossPercents', 'api', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),

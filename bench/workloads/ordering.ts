@@ -1,4 +1,4 @@
-import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
+import { rejectUnknownOptions } from '../../src/base/unknown-options.js'
 import type { ApiOption, Way } from '../harness/settings.js'
 import { runInTurn, type ThroughputOptions, type WorkloadResult } from '../harness/throughput.js'
 
@@ -16,8 +16,8 @@ const WAYS: readonly Way[] = [
 ]
 
 /** Runs the workload of W1 in FIFO, causal, total and safe total order. */
-export function runW2(options: W2Options): Promise<WorkloadResult[]> {
-  warnOfUnknownOptions(
+export async function runW2(options: W2Options): Promise<WorkloadResult[]> {
+  rejectUnknownOptions(
     'runW2',
     options,
     new Set(['bytes', 'members', 'trains', 'api', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),

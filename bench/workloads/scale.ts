@@ -1,6 +1,6 @@
 import { Worker } from 'node:worker_threads'
 import { distFile } from '../../src/base/package-files.js'
-import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
+import { rejectUnknownOptions } from '../../src/base/unknown-options.js'
 import type { ScaleOptions, ScalePoint, ScaleStep } from '../scale/experiment.js'
 
 export const SCALE_SIZES = [10, 30, 100, 300, 1_000] as const
@@ -25,7 +25,7 @@ export const scaleRuns = ({ sizes, votersMax }: ScaleBenchOptions): ScaleOptions
 
 /** Simulates a group of each size, with `votersMax` and without it. The results do not depend on the machine. */
 export async function runScale(options: ScaleBenchOptions): Promise<ScalePoint[]> {
-  warnOfUnknownOptions('runScale', options, new Set(['sizes', 'votersMax', 'onStep']))
+  rejectUnknownOptions('runScale', options, new Set(['sizes', 'votersMax', 'onStep']))
   const points: ScalePoint[] = []
   for (const run of scaleRuns(options)) points.push(await inWorker(run, step => options.onStep?.(run, step)))
   return points

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
+import { rejectUnknownOptions } from '../../src/base/unknown-options.js'
 import { type Compared, Contest } from '../harness/contest.js'
 import { median, mediansOf, type ThroughputFigures } from '../harness/figures.js'
 import { figuresOf, type Periods } from '../harness/throughput.js'
@@ -25,7 +25,7 @@ export interface SealingResult extends ThroughputFigures {
 
 /** Measures FIFO order in a group with encryption and in one without, each with and without koffi. */
 export async function runW9(options: W9Options): Promise<SealingResult[]> {
-  warnOfUnknownOptions(
+  rejectUnknownOptions(
     'runW9',
     options,
     new Set(['bytes', 'members', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),

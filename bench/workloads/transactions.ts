@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import type { Protocol } from 'tutti/transactions'
-import { warnOfUnknownOptions } from '../../src/base/unknown-options.js'
+import { rejectUnknownOptions } from '../../src/base/unknown-options.js'
 import { median } from '../harness/figures.js'
 import { Forked } from '../harness/forked.js'
 import type { TransactionSettings, Usage } from '../harness/transaction-member.js'
@@ -38,7 +38,7 @@ interface Run extends Usage {
 
 /** W7: one of three participants keeps 100 transactions in flight. The runs are interleaved with runs of `map.set`. */
 export async function runW7(options: W7Options): Promise<TransactionResult[]> {
-  warnOfUnknownOptions('runW7', options, new Set(['seconds', 'warmUpSeconds', 'repetitions', 'onRun']))
+  rejectUnknownOptions('runW7', options, new Set(['seconds', 'warmUpSeconds', 'repetitions', 'onRun']))
   const runs: Run[][] = SUBJECTS.map(() => [])
   for await (const round of transactionRounds(options)) {
     for (const [i, run] of round.entries()) runs[i].push(run)

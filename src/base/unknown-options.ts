@@ -1,59 +1,52 @@
-// Handles options that a call does not know. New calls reject them. Calls that ignored them in a release must keep
-// working, so they warn instead. Neither check allocates anything if the options are right.
+// Rejects options that a call does not know. The checks allocate nothing if the options are right.
 import { optionError } from './errors.js'
-import { claimWarning, emitWarning } from './input/warnings.js'
 
 /** What a message calls an unknown name. */
 type NameKind = 'option' | 'field' | 'command' | 'fault'
 
+/** A message quotes no more of an unknown name. */
+const NAME_CHARS_MAX = 64
+
 /**
- * Emits TUTTI_UNKNOWN_OPTION once for each call and option, and once if `options` is not an object of options.
- *
  * @param call  as the user writes it, such as `map.set`
  * @param known  empty for a call that takes no options
+ * @throws TuttiError ERR_TUTTI_OPTION unless `options` is undefined or an object with known keys. An instance of a class
+ *   may have other keys, because it has fields of its own besides the options that it implements.
  */
-export function warnOfUnknownOptions(
-  call: string,
-  options: unknown,
-  known: ReadonlySet<string>,
-  kind: NameKind = 'option',
-): void {
-  if (options === undefined || options === null) return
+export function rejectUnknownOptions(call: string, options: unknown, known: ReadonlySet<string>): void {
+  if (options === undefined) return
   if (!isOptions(options)) {
-    const advice = options instanceof AbortSignal && known.has('signal') ? 'pass { signal }' : listOf(kind, known)
-    if (claimWarning(call, '')) warn(`${call} ignores ${kindOf(options)} in place of its options; ${advice}`)
-    return
+    const advice = options instanceof AbortSignal && known.has('signal') ? 'pass { signal }' : listOf('option', known)
+    throw optionError(`${call}: options must be an object, not ${kindOf(options)}; ${advice}`)
   }
-  for (const key in options) {
-    // An instance of a class has fields of its own besides the options that it implements.
-    if (known.has(key) || Reflect.get(options, key) === undefined || !isPlain(options)) continue
-    if (claimWarning(call, `.${key}`)) warn(`${call} ignores the ${unknownName(kind, key, known)}`)
-  }
+  const key = unknownKeyOf(options, known)
+  if (key !== undefined && isPlain(options)) throw optionError(`${call}: ${unknownOption(key, known)}`)
 }
 
 /**
- * For an object that may have fields of its own, such as a participant: warns only of a near miss of an absent option.
+ * For an object that may have fields of its own, such as a participant.
+ *
+ * @param optional  the `typeof` of each option that may be absent
+ * @throws TuttiError ERR_TUTTI_OPTION if a field has the type of an absent option, and nearly its name
  */
-export function warnOfMisspeltOptions(call: string, object: object, optional: readonly string[]): void {
-  const absent = optional.filter(name => !(name in object))
+export function rejectMisspeltOptions(call: string, object: object, optional: Record<string, string>): void {
+  const absent = Object.keys(optional).filter(name => !(name in object))
   for (const key of Object.keys(object)) {
-    const meant = absent.find(name => isSlip(key, name))
-    if (meant !== undefined && claimWarning(call, `.${key}`))
-      warn(`${call} ignores the unknown option ${key} (did you mean ${meant}?)`)
+    const meant = absent.find(name => isSlip(key, name) && typeof Reflect.get(object, key) === optional[name])
+    if (meant !== undefined) throw optionError(`${call}: unknown option ${key} (did you mean ${meant}?)`)
   }
 }
 
-/** For a known option that cannot have its effect here. */
-export function warnOfIgnoredOption(call: string, option: string, advice: string): void {
-  if (claimWarning(call, `.${option}`)) warn(`${call} ignores the option ${option}: ${advice}`)
+/** Returns the first key that the caller has given, and that is not known. */
+export function unknownKeyOf(object: object, known: ReadonlySet<string>): string | undefined {
+  // Without `Object.keys`, which would allocate an array for each message.
+  for (const key in object) if (!known.has(key) && isGiven(object, key)) return key
+  return undefined
 }
 
-/** @throws TuttiError ERR_TUTTI_OPTION unless `options` is undefined or an object with known keys */
-export function rejectUnknownOptions(call: string, options: unknown, known: ReadonlySet<string>): void {
-  if (options === undefined) return
-  if (!isOptions(options)) throw optionError(`${call}: options must be an object, not ${kindOf(options)}`)
-  for (const key in options) if (!known.has(key)) throw optionError(`${call}: ${unknownOption(key, known)}`)
-}
+/** False for a key whose value is `undefined`, and for a helper that a library has put on `Object.prototype`. */
+export const isGiven = (object: object, key: string): boolean =>
+  (Object.hasOwn(object, key) || !(key in Object.prototype)) && Reflect.get(object, key) !== undefined
 
 /** Names the option, the known one that it resembles, and all known ones. @param prefix  of a nested option: `log.` */
 export const unknownOption = (key: string, known: ReadonlySet<string>, prefix = ''): string =>
@@ -61,7 +54,7 @@ export const unknownOption = (key: string, known: ReadonlySet<string>, prefix = 
 
 /** The same for any kind of name. */
 export const unknownName = (kind: NameKind, key: string, known: ReadonlySet<string>, prefix = ''): string =>
-  `unknown ${kind} ${prefix}${key}${hintFor(key, known, prefix)}; ${listOf(kind, known)}`
+  `unknown ${kind} ${prefix}${key.slice(0, NAME_CHARS_MAX)}${hintFor(key, known, prefix)}; ${listOf(kind, known)}`
 
 function hintFor(key: string, known: ReadonlySet<string>, prefix: string): string {
   const similar = mostSimilar(key, known)
@@ -69,8 +62,6 @@ function hintFor(key: string, known: ReadonlySet<string>, prefix: string): strin
   const wantsTimeLimit = /^(timeout|deadline)/i.test(key) && known.has('signal')
   return wantsTimeLimit ? ' (for a time limit, pass signal: AbortSignal.timeout(ms))' : ''
 }
-
-const warn = (text: string): void => emitWarning('TUTTI_UNKNOWN_OPTION', text)
 
 const listOf = (kind: NameKind, known: ReadonlySet<string>): string =>
   known.size === 0 ? `it has no ${kind}s` : `the known ${kind}s are ${[...known].join(', ')}`
@@ -98,7 +89,7 @@ function mostSimilar(key: string, known: ReadonlySet<string>): string | undefine
   return similar.sort((a, b) => distance(key, a) - distance(key, b))[0]
 }
 
-const folded = (name: string): string => name.slice(0, 64).toLowerCase().replace(/[-_]/g, '')
+const folded = (name: string): string => name.slice(0, NAME_CHARS_MAX).toLowerCase().replace(/[-_]/g, '')
 
 const distance = (a: string, b: string): number => editDistance(folded(a), folded(b))
 

@@ -1,7 +1,6 @@
 import { aborted, deferred, onAbort } from '../base/async.js'
 import { TuttiError } from '../base/errors.js'
 import type { Ports } from '../base/ports.js'
-import { warnOfIgnoredOption } from '../base/unknown-options.js'
 import type { PersistentState } from '../log/persistent-state.js'
 import { ROTATION_REMEDY } from '../log/rotated-files.js'
 import type { JoinOptions } from '../runtime/join-options.js'
@@ -34,9 +33,11 @@ export async function openGroup(name: string, options: JoinOptions, ports: Ports
     await close(ports)
     throw error
   }
-  if (options.leaveOn?.length) warnOfIgnoredOption('openGroup', 'leaveOn', 'call group.leave() on these signals')
-  if (checked.exitOnFailure) warnOfIgnoredOption('openGroup', 'exitOnFailure', "listen for 'error' and 'left'")
-  if (options.faults !== undefined) warnOfIgnoredOption('openGroup', 'faults', 'inject them in the network port')
+  const ignore = (option: string, advice: string): void =>
+    warn(checked, 'TUTTI_OPTION_IGNORED', `openGroup ignores the option ${option}: ${advice}`)
+  if (options.leaveOn?.length) ignore('leaveOn', 'call group.leave() on these signals')
+  if (checked.exitOnFailure) ignore('exitOnFailure', "listen for 'error' and 'left'")
+  if (options.faults !== undefined) ignore('faults', 'inject them in the network port')
   return openChecked(checked, ports)
 }
 

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'
 import { type Group, type Replica, TuttiError } from 'tutti'
+import { optionError } from '../base/errors.js'
 import { warnOfForeignGroup } from '../base/foreign-group.js'
 import { asMs } from '../base/input/quantities.js'
-import { warnOfUnknownOptions } from '../base/unknown-options.js'
 import { RATE_LIMIT_PREFIX } from '../services/machines/adapters.js'
 import {
   type Hits,
@@ -52,7 +52,7 @@ export class TuttiStore {
 
   /** @param name  the name of the limit. Each limit of an application needs its own store and name */
   constructor(group: Group | Promise<Group>, name = 'default') {
-    if (typeof name === 'object') warnOfUnknownOptions('TuttiStore', name, new Set())
+    if (typeof name === 'object') throw optionError('TuttiStore has no options: pass the name of the limit as a string')
     this.prefix = name
     this.#report = reporter(group)
     this.#opening = this.#open(group)

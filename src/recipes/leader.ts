@@ -1,7 +1,7 @@
 import type { Group } from 'tutti'
 import { abortable, checkSignal, deferred, onAbort } from '../base/async.js'
 import { warnOfForeignGroup } from '../base/foreign-group.js'
-import { warnOfUnknownOptions } from '../base/unknown-options.js'
+import { rejectUnknownOptions } from '../base/unknown-options.js'
 import { checkFlag, checkFunction, checkKey } from './arguments.js'
 import { campaign } from './lock/candidacy.js'
 import type { Lease, LockOptions } from './lock.js'
@@ -29,7 +29,7 @@ export async function leader(
   work: (lease: Lease) => unknown,
   options: LockOptions = {},
 ): Promise<void> {
-  warnOfUnknownOptions('leader', options, OPTIONS)
+  rejectUnknownOptions('leader', options, OPTIONS)
   const { signal, primaryOnly } = options
   checkKey(name, 'the name of a leader')
   checkFunction(work, 'leader')

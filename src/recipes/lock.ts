@@ -1,6 +1,6 @@
 import type { Group } from 'tutti'
 import { abortable, checkSignal } from '../base/async.js'
-import { warnOfUnknownOptions } from '../base/unknown-options.js'
+import { rejectUnknownOptions } from '../base/unknown-options.js'
 import { checkFlag, checkFunction, checkKey } from './arguments.js'
 import { type Lease, locksOf } from './lock/locks.js'
 import { type PartitionOptions, warnOfBothSides } from './primary-side.js'
@@ -49,7 +49,7 @@ export async function lock<T>(
   work: (lease: Lease) => T | Promise<T>,
   options: TryLockOptions = {},
 ): Promise<T> {
-  warnOfUnknownOptions('lock', options, OPTIONS)
+  rejectUnknownOptions('lock', options, OPTIONS)
   const { signal, primaryOnly, ifAvailable = false } = options
   checkKey(name, 'the name of a lock')
   checkFunction(work, 'lock')

@@ -1,6 +1,6 @@
 import { type Group, TuttiError } from 'tutti'
 import { abortable, checkSignal, type Deferred, deferred, throwIfAborted } from '../base/async.js'
-import { warnOfUnknownOptions } from '../base/unknown-options.js'
+import { rejectUnknownOptions } from '../base/unknown-options.js'
 import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../services/machines/run-once.js'
 import { checkFlag, checkKey } from './arguments.js'
 import { type PartitionOptions, untilPrimary, warnOfBothSides } from './primary-side.js'
@@ -67,7 +67,7 @@ export async function runOnce(
   key: string,
   options: RunOnceOptions = {},
 ): Promise<boolean> {
-  warnOfUnknownOptions('runOnce', options, OPTIONS)
+  rejectUnknownOptions('runOnce', options, OPTIONS)
   const { signal, primaryOnly } = options
   checkKey(key, 'the key of runOnce')
   checkSignal(signal)
@@ -90,7 +90,7 @@ function delayLeaving({ internals }: Group, key: string, run: Promise<void>): vo
  * milliseconds (30 s), node-cron skips the run and reports that.
  */
 export function runCoordinator(group: Group | Promise<Group>, options: PartitionOptions = {}): RunCoordinator {
-  warnOfUnknownOptions('runCoordinator', options, COORDINATOR_OPTIONS)
+  rejectUnknownOptions('runCoordinator', options, COORDINATOR_OPTIONS)
   const { primaryOnly } = options
   checkFlag('primaryOnly', primaryOnly)
   // From now on this member remembers the keys of the others. If this fails, so does `shouldRun`.

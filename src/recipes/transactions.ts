@@ -4,7 +4,7 @@ import { abortable, checkSignal } from '../base/async.js'
 import { AsyncScope } from '../base/async-scope.js'
 import { notConstructible, optionError } from '../base/errors.js'
 import { warnOfForeignGroup } from '../base/foreign-group.js'
-import { warnOfMisspeltOptions } from '../base/unknown-options.js'
+import { rejectMisspeltOptions, rejectUnknownOptions } from '../base/unknown-options.js'
 import { type Outcome, PROTOCOLS } from '../protocol/commit/decision.js'
 import { describe, type PendingTransaction } from '../protocol/commit/entry.js'
 import type { TransactionManager } from '../services/transactions/manager.js'
@@ -30,6 +30,10 @@ export {
   type WaitOptions,
 } from '../services/transactions/types.js'
 
+const OPTIONS = new Set(['protocol', 'prepareMsMax', 'signal'])
+const TRANSACTION_OPTIONS = new Set(['id', 'signal'])
+const WAIT_OPTIONS = new Set(['signal'])
+
 /**
  * Opens the transactions with that name: changes to the resources of several members that take effect at all of them or
  * at none.
@@ -41,10 +45,8 @@ export async function transactions<Part = unknown>(
   participant?: Participant<Part> | null,
   options: TransactionsOptions = {},
 ): Promise<Transactions> {
-  if (typeof options !== 'object' || options === null) throw wrong('the options must be an object', options)
-  const { protocol = 'group', prepareMsMax = 30_000, signal, ...others } = options
-  const [unknown] = Object.keys(others)
-  if (unknown !== undefined) throw wrong('the options are protocol, prepareMsMax and signal', unknown)
+  rejectUnknownOptions('transactions', options, OPTIONS)
+  const { protocol = 'group', prepareMsMax = 30_000, signal } = options
   if (!PROTOCOLS.includes(protocol)) throw wrong(`protocol must be one of ${PROTOCOLS.join(', ')}`, protocol)
   if (!Number.isFinite(prepareMsMax) || prepareMsMax <= 0)
     throw wrong('prepareMsMax must be a positive number', prepareMsMax)
@@ -55,7 +57,7 @@ export async function transactions<Part = unknown>(
       checkFunction(participant[handler], `participant.${handler}`)
     if (participant.recover !== undefined) checkFunction(participant.recover, 'participant.recover')
     if (participant.resource !== undefined) checkText('participant.resource', participant.resource)
-    warnOfMisspeltOptions('a participant', participant, ['recover', 'resource'])
+    rejectMisspeltOptions('participant', participant, { recover: 'function', resource: 'string' })
   }
   const member = await abortable(group, signal)
   if (member?.internals?.commitService === undefined) throw wrong('transactions need a group from join()', member)
@@ -92,7 +94,7 @@ export class Transactions {
       const isRecord = typeof parts === 'object' && parts !== null && !(Symbol.iterator in parts)
       const names = isRecord ? Object.keys(parts) : []
       if (names.length === 0) throw wrong('parts must be an object with a part for each participant', parts)
-      const signal = signalOf(options, 'id')
+      const signal = signalOf('transaction', options, TRANSACTION_OPTIONS)
       return this.#manager.transaction(names, Object.values(parts), idOf(options), signal)
     } catch (error) {
       return Promise.reject(error)
@@ -105,14 +107,14 @@ export class Transactions {
    */
   async outcome(id: string, options?: WaitOptions): Promise<Outcome> {
     checkText('the id of a transaction', id)
-    return this.#manager.outcome(id, signalOf(options))
+    return this.#manager.outcome(id, signalOf('outcome', options))
   }
 
   /** Resolves when all of these members are participants. */
   async waitFor(names: readonly string[], options?: WaitOptions): Promise<void> {
     if (!Array.isArray(names)) throw wrong('waitFor needs an array of names', names)
     for (const name of names) checkText('the name of a participant', name)
-    return this.#manager.waitFor([...names], signalOf(options))
+    return this.#manager.waitFor([...names], signalOf('waitFor', options))
   }
 
   /** The unfinished transactions of all members, oldest first. For display: act only on the result of `outcome`. */
@@ -123,13 +125,13 @@ export class Transactions {
   /** Gives up on a member that will never return. Resolves to the number of pending transactions that needed it. */
   async forget(name: string, options?: WaitOptions): Promise<number> {
     checkText('the name of a member', name)
-    return this.#manager.forget(name, signalOf(options))
+    return this.#manager.forget(name, signalOf('forget', options))
   }
 
   /** Finishes a transaction with a heuristic outcome, after its data has been repaired. */
   async dismiss(id: string, options?: WaitOptions): Promise<void> {
     checkText('the id of a transaction', id)
-    return this.#manager.dismiss(id, signalOf(options))
+    return this.#manager.dismiss(id, signalOf('dismiss', options))
   }
 
   /** Stops taking part. Waits up to `prepareMsMax` for this member's running transactions. */
@@ -164,13 +166,8 @@ function idOf(options: TransactionOptions | undefined): string | undefined {
   throw wrong('id must be a string of 1 to 128 printable ASCII characters', id)
 }
 
-/** @param other  the one option that the call has besides the signal */
-function signalOf(options: WaitOptions = {}, other?: string): AbortSignal | undefined {
-  if (typeof options !== 'object' || options === null || options instanceof AbortSignal)
-    throw wrong('the options must be an object such as { signal }', options)
-  for (const key in options)
-    if (key !== 'signal' && key !== other)
-      throw wrong(`this call has only the option${other ? `s ${other} and` : ''} signal`, key)
+function signalOf(call: string, options: WaitOptions = {}, known = WAIT_OPTIONS): AbortSignal | undefined {
+  rejectUnknownOptions(call, options, known)
   checkSignal(options.signal)
   return options.signal
 }

@@ -6,7 +6,7 @@ import { asBytes, asMs, asNumber, asRate, asShare, rateAdvice } from '../base/in
 import { show } from '../base/input/text.js'
 import type { Ports } from '../base/ports.js'
 import type { Endpoint, GroupState, MemberMeta, Order } from '../base/types.js'
-import { unknownOption, warnOfMisspeltOptions, warnOfUnknownOptions } from '../base/unknown-options.js'
+import { isGiven, rejectMisspeltOptions, unknownKeyOf, unknownOption } from '../base/unknown-options.js'
 import { MEMBERS_MAX as BYZANTINE_MEMBERS_MAX } from '../protocol/byzantine/roster.js'
 import type { EngineConfig } from '../protocol/contract/config.js'
 import type { LoggedKnowledge } from '../protocol/engine/engine.js'
@@ -346,7 +346,7 @@ function slowMsOf(slowMember: unknown): number {
   const { afterMs, then } = (slowMember ?? {}) as { afterMs?: unknown; then?: unknown }
   if (then !== 'exclude')
     throw optionError(`slowMember must be 'wait' or { afterMs, then: 'exclude' }, not ${show(slowMember)}`)
-  warnOfUnknownOptions('slowMember', slowMember, new Set(['afterMs', 'then']))
+  checkKeys('slowMember', slowMember, new Set(['afterMs', 'then']))
   return duration('slowMember.afterMs', afterMs, 100, 3_600_000)
 }
 
@@ -365,18 +365,15 @@ export function address6Of(group: string): string {
 export function checkKeys(what: string, given: unknown, known: ReadonlySet<string>): void {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw optionError(`${what} must be an object, not ${show(given)}`)
-  const prefix = what === 'options' ? '' : `${what}.`
-  // Without `Object.keys`, which would allocate an array for each message.
-  for (const key in given) {
-    if (!known.has(key)) throw optionError(unknownOption(key, known, prefix))
-  }
+  const key = unknownKeyOf(given, known)
+  if (key !== undefined) throw optionError(unknownOption(key, known, what === 'options' ? '' : `${what}.`))
 }
 
 /** @throws TuttiError if an option that belongs in `limits` or `log` is given at the top level */
 function checkPlaces(options: JoinOptions): void {
   for (const [parent, known] of Object.entries({ limits: KNOWN_LIMITS, log: KNOWN_OF_LOG }))
     for (const key in options)
-      if (known.has(key))
+      if (known.has(key) && isGiven(options, key))
         throw optionError(
           `unknown option ${key} (did you mean ${parent}.${key}?); the known options are ${[...KNOWN].join(', ')}`,
         )
@@ -513,7 +510,7 @@ function stateOf({ state, receive }: JoinOptions): GroupState | undefined {
     throw optionError(
       'a member with receive: false cannot have the option state, because it would miss the messages that change it',
     )
-  warnOfMisspeltOptions('state', state, ['manualCheckpoints'])
+  rejectMisspeltOptions('state', state, { manualCheckpoints: 'boolean' })
   const scope = new AsyncScope()
   const { snapshot, restore } = scope.methodsOf(state, 'snapshot', 'restore')
   return { snapshot: () => scope.generating(snapshot()), restore, manualCheckpoints: state.manualCheckpoints }

@@ -1,6 +1,6 @@
 import { TuttiError } from '../base/errors.js'
 import type { LogPort } from '../base/ports.js'
-import { warnOfUnknownOptions } from '../base/unknown-options.js'
+import { rejectUnknownOptions } from '../base/unknown-options.js'
 import type { Disk, DiskEntry, DiskFile, StartTimer } from '../log/disk.js'
 import { type LogSettings, openLog } from '../log/disk-log.js'
 import type { SeededRandom } from './random.js'
@@ -58,7 +58,7 @@ export class SimDisk {
   #isHung = false
 
   constructor(options: SimDiskOptions) {
-    warnOfUnknownOptions('SimDisk', options, OPTIONS)
+    rejectUnknownOptions('SimDisk', options, OPTIONS)
     this.#options = options
   }
 
@@ -85,7 +85,7 @@ export class SimDisk {
    * segments are 4 KiB.
    */
   async open(settings: LogSettings): Promise<LogPort> {
-    warnOfUnknownOptions('disk.open', settings, LOG_SETTINGS)
+    rejectUnknownOptions('disk.open', settings, LOG_SETTINGS)
     const mount = this.mount()
     try {
       return await openLog(mount, mount.timer, {

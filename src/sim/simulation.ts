@@ -1,10 +1,11 @@
 import { checkSignal, onAbort } from '../base/async.js'
 import type { Ports } from '../base/ports.js'
-import { warnOfIgnoredOption, warnOfUnknownOptions } from '../base/unknown-options.js'
+import { rejectUnknownOptions } from '../base/unknown-options.js'
 import { openByzantineMode } from '../group/byzantine.js'
 import type { Group } from '../group/group.js'
 import { openGroup, preloadByzantineMode } from '../group/open-group.js'
 import type { JoinOptions } from '../runtime/join-options.js'
+import { warn } from '../runtime/logger.js'
 import { addressOf, checkOptions } from '../runtime/options.js'
 import type { Replica } from '../services/replica/replica.js'
 import { FaultLog } from './account/fault-log.js'
@@ -225,7 +226,7 @@ export class Simulation {
   async join(group: string, options: JoinOptions & { name: string }): Promise<Group> {
     const { ports, attach } = this.#spawn(group, options)
     const log = options.log && (await this.until(this.#disks.open(options.name, group, options)))
-    return this.until(openGroup(group, simulated(options), { ...ports, log }).then(attach))
+    return this.until(openGroup(group, simulated(group, options), { ...ports, log }).then(attach))
   }
 
   /**
@@ -248,7 +249,7 @@ export class Simulation {
   async launch(host: string, group: string, options: JoinOptions & { name: string }, open = openGroup): Promise<Group> {
     const { ports, attach } = this.#spawn(group, options, host)
     const log = options.log && (await this.#disks.open(host, group, options))
-    return attach(await open(group, simulated(options), { ...ports, log }))
+    return attach(await open(group, simulated(group, options), { ...ports, log }))
   }
 
   /**
@@ -352,7 +353,7 @@ export class Simulation {
    */
   sleep(ms: number, options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     return new Promise((resolve, reject) => {
-      warnOfUnknownOptions('sim.sleep', options, SLEEP)
+      rejectUnknownOptions('sim.sleep', options, SLEEP)
       const { signal } = options
       checkSignal(signal)
       const abort = (): void =>
@@ -391,13 +392,13 @@ export class Simulation {
 
   /** Impairs packets between some members, or between all. Returns a function that ends the impairment. */
   impair(impairment: Impairment, scope: Scope = {}): () => void {
-    warnOfUnknownOptions('sim.impair', scope, SCOPE)
+    rejectUnknownOptions('sim.impair', scope, SCOPE)
     return this.#noted(this.#conditions.impair(impairment, scope), impairmentText(impairment, scope))
   }
 
   /** Drops all packets from `from` to `to`, but none in the other direction. Returns a function that ends the cut. */
   cut(from: string, to: string, options: CutOptions = {}): () => void {
-    warnOfUnknownOptions('sim.cut', options, CUT_OPTIONS)
+    rejectUnknownOptions('sim.cut', options, CUT_OPTIONS)
     return this.#noted(this.#conditions.cut(from, to, options), cutText(from, to, options))
   }
 
@@ -557,7 +558,7 @@ export class Simulation {
    * `losesPower`, its disk keeps only what was synced, and a random part of the rest.
    */
   crash(name: string, options: CrashOptions = {}): void {
-    warnOfUnknownOptions('sim.crash', options, CRASH_OPTIONS)
+    rejectUnknownOptions('sim.crash', options, CRASH_OPTIONS)
     const { isSilent = false, losesPower = false } = options
     if (isSilent || losesPower) this.#network.switchOff(name)
     this.#disks.crash(name, losesPower)
@@ -649,7 +650,8 @@ export class Simulation {
  * and `exitOnFailure` need no warning. `faults` does, because a test without its faults would pass for the wrong
  * reason.
  */
-function simulated({ leaveOn: _, exitOnFailure: __, faults, ...options }: JoinOptions): JoinOptions {
-  if (faults !== undefined) warnOfIgnoredOption('sim.join', 'faults', 'use sim.impair')
+function simulated(group: string, { leaveOn: _, exitOnFailure: __, faults, ...options }: JoinOptions): JoinOptions {
+  if (faults !== undefined)
+    warn(checkOptions(group, options), 'TUTTI_OPTION_IGNORED', 'sim.join ignores the option faults: use sim.impair')
   return options
 }

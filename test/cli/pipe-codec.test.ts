@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { eventLine, messageLine, parseCommand, senderFields, viewFields } from '../../src/cli/pipe/codec.js'
 import { dataJson } from '../../src/cli/pipe/fields.js'
-import { warningsOf } from '../warnings/warnings.js'
 
 const bytes = (...values: number[]) => new Uint8Array(values)
 const member = (name: string, incarnation = '00000000000000aa') => ({
@@ -49,12 +48,12 @@ describe('a command of tutti pipe', () => {
   })
 
   it.each([
-    ['{"op":"send","data":"text","colour":"red"}', 'send', 'the command send ignores the unknown field colour; '],
-    ['{"op":"add","key":"k","value":1,"ttlMs":5}', 'extension', 'unknown field ttlMs (did you mean ttl?)'],
-    ['{"op":"tell","to":"b","data":{"base64":"","type":"png"}}', 'tell', '`data` ignores the unknown field type'],
-  ])('%s runs, with one warning', async (line, op, warning) => {
-    expect([parseCommand(line).op, parseCommand(line).op]).toEqual([op, op])
-    expect(await warningsOf('TUTTI_UNKNOWN_OPTION')).toEqual([expect.stringContaining(warning)])
+    ['{"op":"send","id":"1","data":"text","colour":"red"}', 'the command send has the unknown field colour; '],
+    ['{"op":"add","id":"1","key":"k","value":1,"ttlMs":5}', 'unknown field ttlMs (did you mean ttl?)'],
+    ['{"op":"tell","id":"1","to":"b","data":{"base64":"","type":"png"}}', '`data` has the unknown field type'],
+  ])('%s is refused for its unknown field', (line, text) => {
+    const message = expect.stringContaining(text)
+    expect(parseCommand(line)).toEqual({ op: 'refused', id: '1', code: 'ERR_TUTTI_COMMAND', message })
   })
 
   it.each([

@@ -89,7 +89,7 @@ test.concurrent('join warns in a worker thread, which receives no signals', { ta
     import { Worker } from 'node:worker_threads'
     new Worker(${JSON.stringify(inWorker)}, { eval: true, execArgv: [] }).on('message', console.log)
   `
-  expect((await run(main, process.execPath)).output).toMatch(/^join ignores the option leaveOn: a worker thread/m)
+  expect((await run(main, process.execPath)).output).toMatch(/: join ignores the option leaveOn: a worker thread/m)
 })
 
 test.concurrent.skipIf(process.getuid?.() !== 0)(

@@ -1,13 +1,13 @@
 // Warnings about input that is probably a mistake, but that a working program may pass. Each is emitted only once.
 
-/** A program that passes its data in place of the options has any number of keys. */
+/** A program may pass any number of different inputs. */
 const WARNINGS_PER_SUBJECT_MAX = 16
 
-/** For each subject, such as a call, the mistakes that this process has been told about. */
+/** For each subject, such as paths, the mistakes that this process has been told about. */
 const warned = new Map<string, Set<string>>()
 
 /** Returns true if the caller should warn of this mistake, which happens only once. */
-export function claimWarning(subject: string, mistake: string): boolean {
+function claimWarning(subject: string, mistake: string): boolean {
   const mistakes = warned.get(subject) ?? new Set()
   if (mistakes.has(mistake) || mistakes.size >= WARNINGS_PER_SUBJECT_MAX) return false
   warned.set(subject, mistakes.add(mistake))

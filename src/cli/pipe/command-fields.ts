@@ -1,9 +1,9 @@
 // Which commands the pipe has, and which fields each of them takes.
-import { unknownName, warnOfUnknownOptions } from '../../base/unknown-options.js'
+import { unknownName } from '../../base/unknown-options.js'
 import { type IsNumber, mayHaveLargeInteger, parseJson } from '../json.js'
 import type { Fields, OpFields } from './extension.js'
 import { EXTENSIONS } from './extensions.js'
-import { badCommand } from './fields.js'
+import { badCommand, rejectUnknownFields } from './fields.js'
 
 const CORE: OpFields = {
   send: ['data', 'order', 'safe', 'durable'],
@@ -50,15 +50,15 @@ const isNullable = (op: unknown, name: string): boolean =>
   NULLABLE.has(name) && KNOWN.get(op as string)?.has(name) === true
 
 /**
- * Returns the `op` of a command, and warns once of each field that it does not take.
- * @throws TuttiError if there is no such command
+ * Returns the `op` of a command.
+ * @throws TuttiError if there is no such command, or if the command does not take one of the fields
  */
 export function checkOp(fields: Fields): string {
   const { op } = fields
   if (typeof op !== 'string') throw badCommand('`op` must be the name of a command, such as "send"')
   const known = KNOWN.get(op)
-  if (known === undefined) throw badCommand(unknownName('command', op.slice(0, 40), OPS))
-  warnOfUnknownOptions(`the command ${op}`, fields, known, 'field')
+  if (known === undefined) throw badCommand(unknownName('command', op, OPS))
+  rejectUnknownFields(`the command ${op}`, fields, known)
   return op
 }
 

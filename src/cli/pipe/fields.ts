@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { TuttiError } from 'tutti'
-import { warnOfUnknownOptions } from '../../base/unknown-options.js'
+import { unknownKeyOf, unknownName } from '../../base/unknown-options.js'
 import type { Fields } from './extension.js'
 
 export const badCommand = (message: string): TuttiError => new TuttiError('ERR_TUTTI_COMMAND', message)
@@ -8,6 +8,12 @@ export const badCommand = (message: string): TuttiError => new TuttiError('ERR_T
 /** An error of any other class is blamed on the command. */
 export const commandError = (error: unknown): TuttiError =>
   error instanceof TuttiError ? error : badCommand((error as Error).message)
+
+/** @throws TuttiError if `fields` has a field that is not known */
+export function rejectUnknownFields(what: string, fields: Fields, known: ReadonlySet<string>): void {
+  const field = unknownKeyOf(fields, known)
+  if (field !== undefined) throw badCommand(`${what} has the ${unknownName('field', field, known)}`)
+}
 
 /**
  * Returns the field `data` of a command.
@@ -33,7 +39,7 @@ function parseData(data: unknown): Uint8Array | string | undefined {
   if (typeof data === 'string') return /\p{Surrogate}/u.test(data) ? undefined : data
   const base64 = typeof data === 'object' && data !== null && (data as Fields).base64
   if (typeof base64 !== 'string') return undefined
-  warnOfUnknownOptions('`data`', data, BINARY_FIELDS, 'field')
+  rejectUnknownFields('`data`', data as Fields, BINARY_FIELDS)
   const bytes = Buffer.from(base64, 'base64')
   // Buffer ignores characters that are not base64, so the result is too short if there are any.
   const digits = base64.replace(/={1,2}$/, '').length

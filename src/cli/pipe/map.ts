@@ -2,11 +2,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { TuttiError } from 'tutti'
 import { ReplicatedMap, type WriteOptions } from 'tutti/map'
 import { abortable } from '../../base/async.js'
-import { unknownName } from '../../base/unknown-options.js'
 import { parseJson } from '../json.js'
 import { plain, toJson } from '../values.js'
 import type { Fields, Pipe, PipeExtension } from './extension.js'
-import { badCommand, stringOf } from './fields.js'
+import { badCommand, rejectUnknownFields, stringOf } from './fields.js'
 import { withTimeout } from './timeout.js'
 
 interface MapFlags {
@@ -114,13 +113,10 @@ async function updateMany(map: ReplicatedMap<unknown>, fields: Fields, signal: A
 const printsAs = (value: unknown, given: unknown): boolean => isDeepStrictEqual(printed(value), printed(given))
 const printed = (value: unknown): unknown => (value === undefined ? undefined : parseJson(toJson(value)))
 
-/** A misspelt `value` would delete the entry, so other fields are refused. */
 function updatesIn({ entries }: Fields): Fields[] {
   if (!Array.isArray(entries) || !entries.every(each => typeof each === 'object' && each !== null))
     throw badCommand('`entries` must be an array of objects with `key`, and optionally `previous` and `value`')
-  const unknown = entries.flatMap(Object.keys).find(field => !UPDATE_FIELDS.has(field))
-  if (unknown !== undefined)
-    throw badCommand(`\`entries\` has the ${unknownName('field', unknown.slice(0, 40), UPDATE_FIELDS)}`)
+  for (const entry of entries) rejectUnknownFields('`entries`', entry, UPDATE_FIELDS)
   return entries
 }
 

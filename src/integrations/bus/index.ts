@@ -4,7 +4,7 @@ import { type Channel, type Group, TuttiError } from 'tutti'
 import { deferred } from '../../base/async.js'
 import { bound } from '../../base/async-scope.js'
 import { warnOfForeignGroup } from '../../base/foreign-group.js'
-import { warnOfUnknownOptions } from '../../base/unknown-options.js'
+import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import { encodeValue, MESSAGE, withWriter } from '../../services/msgpack/index.js'
 import { OPEN_REQUESTS_MAX } from '../../services/requests/limit.js'
 import { hasCode, type ReportFailure, reporter } from '../reporter.js'
@@ -202,10 +202,10 @@ export class TopicBus<
   subscribe(
     pattern: string,
     how: Subscriber<never> | Partial<CallbackOptions<never>> = {},
-    ignored?: unknown,
+    options?: unknown,
   ): (() => void) | CallbackSubscription {
     if (typeof how !== 'function') return this.#subscribe(pattern, how as Partial<CallbackOptions>)
-    warnOfUnknownOptions('bus.subscribe with a callback', ignored, NO_OPTIONS)
+    rejectUnknownOptions('bus.subscribe with a callback', options, NO_OPTIONS)
     // With the wrapper, subscribing the same function twice gives two subscriptions.
     return this.#listen(pattern, data => how(data as never))
   }

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { TuttiError } from 'tutti'
 import { checkSignal, throwIfAborted } from '../../base/async.js'
-import { rejectUnknownOptions, warnOfUnknownOptions } from '../../base/unknown-options.js'
+import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import type { PublishMode } from './publisher.js'
 import type { RequestOptions, RespondOptions } from './requests/types.js'
 import type { BusOptions, CallbackOptions, ClearOptions, PublishOptions } from './types.js'
@@ -28,8 +28,7 @@ export function checkBusOptions(options: BusOptions): void {
 
 /** @throws TuttiError if an option is invalid, or the signal is aborted */
 export function checkPublishOptions(options: PublishOptions): PublishMode {
-  // Unknown options only cause a warning, because earlier releases ignored this argument if it was an object.
-  warnOfUnknownOptions('bus.publish', options, PUBLISH_OPTIONS)
+  rejectUnknownOptions('bus.publish', options, PUBLISH_OPTIONS)
   const { retain = false, order = 'total', safe = true, lost, signal } = options
   const deliveries = DELIVERIES[ORDERS.indexOf(order)]
   if (deliveries === undefined) throw wrong('order', "'total', 'causal' or 'fifo'", order)

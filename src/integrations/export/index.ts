@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Channel, type Group, type Message, type Replica, TuttiError } from 'tutti'
 import { onAbort } from '../../base/async.js'
 import { warnOfForeignGroup } from '../../base/foreign-group.js'
-import { warnOfUnknownOptions } from '../../base/unknown-options.js'
+import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
 import { APPROXIMATE, EXPORT_PREFIX, FOLLOWS } from '../../services/machines/contract.js'
 import { channelTag } from '../../wire/channel-tags.js'
@@ -55,7 +55,7 @@ export function exportTo(
   stream: ExportStream,
   options: ExportOptions = {},
 ): Export {
-  warnOfUnknownOptions('exportTo', options, OPTIONS)
+  rejectUnknownOptions('exportTo', options, OPTIONS)
   return new Export(source, stream, options)
 }
 
@@ -105,7 +105,7 @@ export class Export extends EventEmitter<ExportEvents> {
    * the export is closed, the member leaves first, or the group has lost those messages.
    */
   async flush(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
-    warnOfUnknownOptions('export.flush', options, FLUSH_OPTIONS)
+    rejectUnknownOptions('export.flush', options, FLUSH_OPTIONS)
     await this.ready
     const newest = this.#newest
     while (this.#backlog.stored < newest && this.#backlog.stored < this.#newest) {

@@ -2,7 +2,7 @@ import { type Group, TuttiError } from 'tutti'
 import { checkSignal } from '../../base/async.js'
 import { warnOfForeignGroup } from '../../base/foreign-group.js'
 import { healthText } from '../../base/health.js'
-import { warnOfUnknownOptions } from '../../base/unknown-options.js'
+import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import { LivePage } from './live-page.js'
 import { metricsText, watchBlocks } from './metrics.js'
 import { type Listener, listener, type Responses, respond, respondJson, respondText } from './responses.js'
@@ -62,7 +62,7 @@ const PAGE_OPTIONS = new Set(['continuous', 'signal'])
 
 /** Serves only the live page. Unlike `observe`, it also accepts an `Observer`. */
 export function observePage(group: Surveyed, options?: PageOptions): Listener {
-  warnOfUnknownOptions('observePage', options, PAGE_OPTIONS)
+  rejectUnknownOptions('observePage', options ?? {}, PAGE_OPTIONS)
   const { continuous = false, signal } = options ?? {}
   if (typeof continuous !== 'boolean')
     throw new TuttiError('ERR_TUTTI_OPTION', `continuous must be true or false, not a ${typeof continuous}`)

@@ -1,6 +1,6 @@
 import type { Adapter } from 'socket.io-adapter'
 import { type Group, TuttiError } from 'tutti'
-import { warnOfUnknownOptions } from '../../base/unknown-options.js'
+import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import { TuttiAdapter } from './adapter.js'
 import { ServerCluster } from './cluster.js'
 import type { Recovery, SocketNamespace } from './sessions.js'
@@ -43,7 +43,7 @@ const heartbeatMsOf = ({ maxDisconnectionDuration }: Recovery): number =>
  * can connect once this server has joined the group. If it cannot join, they receive the error.
  */
 export function createAdapter(group: Group | Promise<Group>, options: AdapterOptions = {}): (nsp: object) => Adapter {
-  warnOfUnknownOptions('createAdapter', options, OPTIONS)
+  rejectUnknownOptions('createAdapter', options, OPTIONS)
   const { name = 'main', order = 'total', whenBlocked = 'wait' } = options
   if (order !== 'total' && order !== 'fifo')
     throw new TuttiError('ERR_TUTTI_OPTION', `order is 'total' or 'fifo', not ${order}`)

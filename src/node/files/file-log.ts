@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { readPath } from '../../base/input/paths.js'
 import { asBytes } from '../../base/input/quantities.js'
 import type { LogPort } from '../../base/ports.js'
-import { warnOfUnknownOptions } from '../../base/unknown-options.js'
+import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import { naming } from '../../log/disk.js'
 import { type LogSettings, openLog } from '../../log/disk-log.js'
 import type { SyncLevel } from '../../log/log-writer.js'
@@ -29,7 +29,7 @@ export interface FileLogOptions extends Pick<LogSettings, 'segmentBytes' | 'visi
  *   ERR_TUTTI_UNSUPPORTED for one of a later release, or ERR_TUTTI_LOG
  */
 export async function openFileLog(options: FileLogOptions): Promise<LogPort> {
-  warnOfUnknownOptions('openFileLog', options, OPTIONS)
+  rejectUnknownOptions('openFileLog', options, OPTIONS)
   const { dir: given, sync = 'interval', ...settings } = options
   const dir = readPath('dir', given)
   const segmentBytes = asBytes(settings.segmentBytes)

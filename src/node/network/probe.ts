@@ -7,7 +7,7 @@ import { optionError, TuttiError } from '../../base/errors.js'
 import { readAddress } from '../../base/input/addresses.js'
 import { asMs, asNumber } from '../../base/input/quantities.js'
 import type { Endpoint } from '../../base/types.js'
-import { unknownOption } from '../../base/unknown-options.js'
+import { unknownKeyOf, unknownOption } from '../../base/unknown-options.js'
 import { awaitCheck } from '../addresses/interface-choice.js'
 import {
   defaultInterface,
@@ -125,7 +125,7 @@ function checkProbeOptions(options: ProbeOptions): ProbeOptions {
   const address = typeof options.address === 'string' ? readAddress('address', options.address) : options.address
   const port = asNumber(options.port)
   const listenMs = asMs(options.listenMs)
-  const unknown = Object.keys(options).find(key => !KNOWN.has(key) && key !== 'progress')
+  const unknown = unknownKeyOf({ ...options, progress: undefined }, KNOWN)
   if (unknown !== undefined) throw optionError(`${unknownOption(unknown, KNOWN)}.`)
   if (!Array.isArray(interfaces) || interfaces.some(each => typeof each !== 'string'))
     throw optionError('`interfaces` must be an array of names or addresses.')

@@ -1,7 +1,6 @@
 import { constants } from 'node:os'
 import { isMainThread } from 'node:worker_threads'
 import { optionError } from '../../base/errors.js'
-import { warnOfIgnoredOption } from '../../base/unknown-options.js'
 
 /** The part of a group that leaves. */
 interface Leaver {
@@ -16,11 +15,11 @@ const IN_WORKER =
   'a worker thread receives no signals. Handle them in the main thread, and tell the worker to call group.leave()'
 
 /** @throws TuttiError if `signals` is not a list of such signals */
-export function checkSignals(signals: unknown): readonly NodeJS.Signals[] {
+export function checkSignals(signals: unknown, onIgnored: (text: string) => void): readonly NodeJS.Signals[] {
   if (signals === undefined) return []
   if (!Array.isArray(signals) || !signals.every(signal => SIGNALS.includes(signal)))
     throw optionError(`leaveOn must be an array of ${SIGNALS.join(', ')}`)
-  if (!isMainThread && signals.length > 0) warnOfIgnoredOption('join', 'leaveOn', IN_WORKER)
+  if (!isMainThread && signals.length > 0) onIgnored(`join ignores the option leaveOn: ${IN_WORKER}`)
   return signals
 }
 

@@ -1,7 +1,7 @@
 import { inspect, types } from 'node:util'
 import { checkSignal } from '../../base/async.js'
 import { optionError, type TuttiError } from '../../base/errors.js'
-import { warnOfUnknownOptions } from '../../base/unknown-options.js'
+import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import { checkName } from '../../runtime/options.js'
 import { adapterFactoryOf } from '../machines/adapters.js'
 import { APPROXIMATE, type StateMachine } from '../machines/contract.js'
@@ -23,6 +23,9 @@ const RESULTS_LIMIT = 2_000_000
 
 export function checkReplicaOptions(name: string, options: StateMachine<unknown, unknown>): void {
   checkName('the name of the replicated state', name)
+  // Recipes and integrations check the user's options, and pass internal ones.
+  const isOwn = builtInMachine(name) !== undefined || APPROXIMATE in Object(options)
+  if (!isOwn) rejectUnknownOptions('group.replicate', options, REPLICA_OPTIONS)
   const refusal = (need: string): TuttiError => optionError(`the replicated state ${name} needs ${need}`)
   if (typeof options?.initial !== 'function' || typeof options.apply !== 'function')
     throw refusal('the functions `initial` and `apply`')
@@ -33,13 +36,6 @@ export function checkReplicaOptions(name: string, options: StateMachine<unknown,
   if (!Number.isInteger(resultsMax) || resultsMax < 1 || resultsMax > RESULTS_LIMIT)
     throw refusal(`a \`resultsMax\` that is an integer from 1 to ${RESULTS_LIMIT}, not ${inspect(resultsMax)}`)
   checkSignal(signal)
-}
-
-/** The states of recipes and integrations are left out: these check the user's options, and pass internal ones. */
-export function warnOfUnknownReplicaOptions(name: string, options: unknown): void {
-  // An invalid name and invalid options are rejected later.
-  const isOwn = builtInMachine(String(name)) !== undefined || APPROXIMATE in Object(options)
-  if (!isOwn) warnOfUnknownOptions('group.replicate', options, REPLICA_OPTIONS)
 }
 
 /** Whether the application sends the changes of this state itself, and not through a recipe or an integration. */

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events'
 import type { TuttiError } from '../../base/errors.js'
 import { notConstructible } from '../../base/errors.js'
-import { warnOfUnknownOptions } from '../../base/unknown-options.js'
+import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import type { AnyResult, ChangeOrigin, Machine } from '../machines/contract.js'
 import type { ChangeOptions } from './change-options.js'
 import { CHANGE_OPTIONS, takesUserOptions } from './option-checks.js'
@@ -88,7 +88,7 @@ export class Replica<State, Change, Result = AnyResult> extends EventEmitter<Rep
   send(change: Change, options?: ChangeOptions): Promise<Result>
   send(change: Change, options: ChangeOptions = {}): Promise<unknown> {
     try {
-      if (this.#takesUserOptions) warnOfUnknownOptions('replica.send', options, CHANGE_OPTIONS)
+      if (this.#takesUserOptions) rejectUnknownOptions('replica.send', options, CHANGE_OPTIONS)
       return this.#backend.send(change, options)
     } catch (error) {
       return Promise.reject(error)

@@ -1,4 +1,4 @@
-import { warnOfUnknownOptions } from '../../base/unknown-options.js'
+import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
 import { MEMBERS_MAX, SERVERS_MAX, VOTERS_MAX_MIN } from '../../wire/limits.js'
 import type { PacketPeriod } from '../account/packet-log.js'
@@ -58,8 +58,11 @@ const CLUSTER_OPTIONS = [
 ]
 
 /** @param own  the options that the workload has besides those of the cluster */
-export const warnOfWorkloadOptions = (workload: string, options: ClusterOptions, own: readonly string[] = []): void =>
-  warnOfUnknownOptions(`the workload ${workload}`, options, new Set([...own, ...CLUSTER_OPTIONS]))
+export const rejectUnknownWorkloadOptions = (
+  workload: string,
+  options: ClusterOptions,
+  own: readonly string[] = [],
+): void => rejectUnknownOptions(`the workload ${workload}`, options, new Set([...own, ...CLUSTER_OPTIONS]))
 
 export const majorityOf = (count: number): number => (count >> 1) + 1
 

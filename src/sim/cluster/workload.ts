@@ -3,7 +3,7 @@ import type { Verdict, Workload } from '../workload.js'
 import { FOUNDING_CHECKERS } from './founding-auditor.js'
 import { LOCK_CHECKERS } from './lock-auditor.js'
 import { LOSS_CHECKERS } from './loss-auditor.js'
-import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from './options.js'
+import { type ClusterOptions, checkClusterOptions, rejectUnknownWorkloadOptions } from './options.js'
 import { LAGGARD_CHECKERS, PROGRESS_CHECKERS } from './progress.js'
 
 interface WorkloadPlan<Options> {
@@ -25,7 +25,7 @@ export function clusterWorkload<Options extends ClusterOptions>(
   plan: WorkloadPlan<Options>,
 ): Workload {
   const { name, guarantees, hasDrills = true, needs, ownOptions, Run } = plan
-  warnOfWorkloadOptions(name, options, ownOptions)
+  rejectUnknownWorkloadOptions(name, options, ownOptions)
   checkClusterOptions(options, needs)
   const ofDrills = { ...PROGRESS_CHECKERS, ...LOCK_CHECKERS, ...(options.confirm === 'majority' && LAGGARD_CHECKERS) }
   return {

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { follow, mapWorld } from '../../setup/maps.js'
-import { warningsOf } from '../../warnings/warnings.js'
 
 describe('increment', { tags: 'slow' }, () => {
   test('gives each call its own sum', async () => {
@@ -153,17 +152,14 @@ describe('watch', () => {
   })
 })
 
-test('released calls warn of options that they ignore, and still work', { tags: 'slow' }, async () => {
+test('a write with an unknown option changes nothing', async () => {
   const { sim, a } = await mapWorld()
+  await sim.until(a.map.set('k', 1))
   const [misspelt, misplaced] = [{ tttl: 5 }, { ttl: 5 }] as never[]
-  for (let i = 0; i < 2; i++)
-    await sim.until(Promise.all([a.map.clear(misplaced), a.map.delete('k', misplaced), a.map.set('k', 1, misspelt)]))
-  const warnings = await warningsOf('TUTTI_UNKNOWN_OPTION')
-  expect(warnings.map(text => text.split(';')[0])).toEqual([
-    'map.clear ignores the unknown option ttl',
-    'map.delete ignores the unknown option ttl',
-    'map.set ignores the unknown option tttl (did you mean ttl?)',
-  ])
+  await expect(a.map.clear(misplaced)).rejects.toThrow('map.clear: unknown option ttl')
+  await expect(a.map.delete('k', misplaced)).rejects.toThrow('map.delete: unknown option ttl')
+  await expect(a.map.set('k', 2, misspelt)).rejects.toThrow('map.set: unknown option tttl (did you mean ttl?)')
+  await sim.until(a.map.sync())
   expect(a.map.get('k')).toBe(1)
   await expect(a.map.sync(misplaced)).rejects.toMatchObject({ code: 'ERR_TUTTI_OPTION' })
 })

@@ -1,6 +1,20 @@
 /** Edits that break the rules by which groups survive in real networks; see mutants.mjs. */
 export const groupMutants = [
   {
+    name: 'takes a helper on Object.prototype for an option',
+    file: 'src/base/unknown-options.ts',
+    find: '!(key in Object.prototype)',
+    replace: 'true',
+    tests: ['test/group/call-options.test.ts'],
+  },
+  {
+    name: 'carries out a command of the pipe that has an unknown field',
+    file: 'src/cli/pipe/fields.ts',
+    find: 'if (field !== undefined) throw',
+    replace: 'if (false) throw',
+    tests: ['test/cli/pipe-codec.test.ts'],
+  },
+  {
     name: 'accepts a control packet of its view from any endpoint',
     file: 'src/protocol/engine/router.ts',
     find: 'if (!isMember && !membership.installed?.acceptsFromOutsider(body.decide)) return',

@@ -5,7 +5,7 @@ import type { Violation } from '../../checkers/index.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { DISK_FAULTS } from '../../cluster/fault-kinds.js'
 import { breakLink, FaultInjector } from '../../cluster/faults.js'
-import { type ClusterOptions, checkClusterOptions, warnOfWorkloadOptions } from '../../cluster/options.js'
+import { type ClusterOptions, checkClusterOptions, rejectUnknownWorkloadOptions } from '../../cluster/options.js'
 import { SeededRandom } from '../../random.js'
 import { type Release, THIS_RELEASE } from '../../release.js'
 import type { Simulation } from '../../simulation.js'
@@ -47,7 +47,7 @@ export function byzantineWorkload(options: ByzantineWorkloadOptions = {}): Workl
       throw new RangeError(`a Byzantine group has no ${option}: its members are listed, and all of them vote`)
   if (options.confirm === 'majority')
     throw new RangeError("a Byzantine group has no confirm: 'majority': it waits for over two thirds of its members")
-  warnOfWorkloadOptions('byzantine', options, ['members', 'twins'])
+  rejectUnknownWorkloadOptions('byzantine', options, ['members', 'twins'])
   checkClusterOptions(options, ['byzantine'])
   if (members < 4 || members > MEMBERS_MAX || members % 3 !== 1)
     throw new RangeError(`a Byzantine group has 4, 7, 10 … ${MEMBERS_MAX} members, not ${members}`)

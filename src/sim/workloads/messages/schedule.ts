@@ -4,7 +4,7 @@ import {
   checkClusterOptions,
   majorityOf,
   namesOf,
-  warnOfWorkloadOptions,
+  rejectUnknownWorkloadOptions,
 } from '../../cluster/options.js'
 import { congestionRandom } from '../../congestion.js'
 import { OrderMix } from '../../order-mix.js'
@@ -84,7 +84,7 @@ const SECONDS_MIN = 10
 /** @throws RangeError if the options make no sense together */
 export function checkScheduleOptions(options: ScheduleOptions): void {
   const { members, seconds, messages, servers } = options
-  warnOfWorkloadOptions('messages', options, ['members', 'seconds', 'messages', 'faults', 'orders'])
+  rejectUnknownWorkloadOptions('messages', options, ['members', 'seconds', 'messages', 'faults', 'orders'])
   checkClusterOptions(options)
   atLeast('members', members ?? MEMBERS_MIN, MEMBERS_MIN)
   atLeast('seconds', seconds ?? SECONDS_MIN, SECONDS_MIN)

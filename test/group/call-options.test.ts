@@ -1,4 +1,4 @@
-// Every call that takes options, and accepted unknown ones in a release: it still works, and warns once.
+// The calls that take options reject unknown ones.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -18,8 +18,7 @@ import { createAdapter } from 'tutti/socket.io'
 import { transactions } from 'tutti/transactions'
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { ownGroup } from '../cli/pipe-process.js'
-import { allowWarnings } from '../warnings/warnings.js'
-import { optionWarningsOf } from './option-warnings-of.js'
+import { allowWarnings, guardedLogger } from '../warnings/warnings.js'
 
 let sim: simulator.Simulation
 let group: Group
@@ -40,11 +39,14 @@ const disk = (options = {}) => {
   }
   return new simulator.SimDisk({ timer, random: new simulator.SeededRandom(1), ...options })
 }
+const unlessOfOption = (error: Error): void => {
+  if (error.message.includes('unknown option')) throw error
+}
 const NO_RUN = { bytes: 100, members: 4, seconds: 1, warmUpSeconds: 1, repetitions: 0, trains: true, onRun() {} }
 /** Without a repetition, a benchmark starts no process, and may fail for lack of figures. */
 const withoutRun = (run: (options: never) => Promise<unknown>, keys: string) => (options: object) => {
   const own = Object.entries(NO_RUN).filter(([key]) => keys.includes(key))
-  return run({ ...Object.fromEntries(own), ...options } as never).catch(() => {})
+  return run({ ...Object.fromEntries(own), ...options } as never).catch(unlessOfOption)
 }
 const LENGTH = 'seconds warmUpSeconds repetitions onRun'
 
@@ -66,9 +68,8 @@ const CALLS: Record<string, (options: object) => unknown> = {
   'map.clear': onMap((map, options) => map.clear(options)),
   'bus.publish': options => sim.until(new TopicBus(group, fresh()).publish('news', 1, options)),
   'group.states': options => sim.until(group.states(options)),
-  'group.acceptLoss': options => sim.until(group.acceptLoss('none', options).catch(() => {})),
-  'group.dropState': options => sim.until(group.dropState('none', options).catch(() => {})),
-  slowMember: options => sim.join(fresh(), { name: 'b', slowMember: { afterMs: 1_000, then: 'exclude', ...options } }),
+  'group.acceptLoss': options => sim.until(group.acceptLoss('none', options).catch(unlessOfOption)),
+  'group.dropState': options => sim.until(group.dropState('none', options).catch(unlessOfOption)),
   createAdapter: options => createAdapter(group, options),
   exportTo: async options => {
     const exported = exportTo(group, stream() as never, options)
@@ -81,7 +82,8 @@ const CALLS: Record<string, (options: object) => unknown> = {
     exported.close()
   },
   observePage: options => observePage(group, options),
-  TuttiStore: options => new TuttiStore(group, Object.keys(options).length ? (options as never) : fresh()).shutdown(),
+  transactions: options => sim.until(transactions(group, fresh(), null, options)),
+  waitFor: options => sim.until(transactions(group, fresh()).then(bank => bank.waitFor([], options))),
   openFileLog: async options => {
     const dir = mkdtempSync(join(tmpdir(), 'tutti-options-'))
     onTestFinished(() => rmSync(dir, { recursive: true }))
@@ -118,27 +120,51 @@ const CALLS: Record<string, (options: object) => unknown> = {
   runScale: options => bench.runScale({ sizes: [], votersMax: 7, ...options }),
 }
 
-test.each(Object.keys(CALLS))('%s warns once of an unknown option', async call => {
-  allowWarnings('ERR_TUTTI_OPTION')
-  expect(await optionWarningsOf(() => CALLS[call]({}))).toEqual([])
-  const warnings = await optionWarningsOf(async () => {
-    await CALLS[call]({ colour: 'red' })
-    await CALLS[call]({ colour: 'blue' })
-  })
-  expect(warnings).toEqual([expect.stringContaining(`${call} ignores the unknown option colour; `)])
+const refusal = (text: string) => ({ code: 'ERR_TUTTI_OPTION', message: expect.stringContaining(text) })
+
+test.each(Object.keys(CALLS))('%s rejects an unknown option, unless it is undefined', async call => {
+  const attempt = async (options: object) => CALLS[call](options)
+  await attempt({ colour: undefined })
+  await expect(attempt({ colour: 'red' })).rejects.toMatchObject(refusal(`${call}: unknown option colour; `))
 })
 
 test.each([
+  ['group.replicate', (options: never) => group.replicate('count', { ...COUNTER, ...(options as object) })],
+  ['bus.publish', (options: never) => new TopicBus(group).publish('news', 1, options)],
+  ['runW1', bench.runW1],
   ['runW5', bench.runW5],
   ['runW7', bench.runW7],
   ['simulateLinks', (options: never) => bench.simulateLinks(null as never, options)],
-] as const)('%s warns before it builds a network', { tags: 'slow' }, async (call, run) => {
-  const stop = () => {
-    throw new Error('far enough')
+] as const)('%s returns a rejected promise, and does not throw', async (call, run) => {
+  await expect(run({ colour: 'red' } as never)).rejects.toMatchObject(refusal(`${call}: unknown option colour; `))
+})
+
+test('a call without options refuses them', () => {
+  expect(() => new TuttiStore(group, { prefix: 'api' } as never)).toThrow('TuttiStore has no options')
+  const bus = new TopicBus(group)
+  const subscribe = (options: object) => () => Reflect.apply(bus.subscribe, bus, ['news', () => {}, options])
+  expect(subscribe({ signal: AbortSignal.abort() })).toThrow('unknown option signal; it has no options')
+  expect(subscribe({})).not.toThrow()
+})
+
+test('join rejects an unknown option at any depth, unless it is undefined', async () => {
+  const slowMember = { afterMs: 1_000, then: 'exclude', colour: 'red' }
+  await expect(sim.join('x', { name: 'b', slowMember } as never)).rejects.toThrow('unknown option slowMember.colour')
+  await sim.join('x', { name: 'b', colour: undefined, windowBytesMax: undefined } as never)
+})
+
+test('a helper on Object.prototype is no option', async () => {
+  Object.assign(Object.prototype, { describe: () => 'an object' })
+  try {
+    const member = await sim.join('x', { name: 'b', receive: false })
+    await sim.until(member.send('hello', { order: 'total' }))
+    await CALLS['bus.publish']({})
+    await CALLS['map.set']({})
+    await CALLS.waitFor({})
+    await expect(member.send('hello', { describe: 1 } as never)).rejects.toThrow('unknown option describe')
+  } finally {
+    Reflect.deleteProperty(Object.prototype, 'describe')
   }
-  const options = Object.defineProperties({ colour: 'red' }, { members: { get: stop }, seconds: { get: stop } })
-  const warnings = await optionWarningsOf(() => run(options as never).catch(() => {}))
-  expect(warnings).toEqual([expect.stringContaining(`${call} ignores the unknown option colour; `)])
 })
 
 describe('a misplaced option', () => {
@@ -148,18 +174,16 @@ describe('a misplaced option', () => {
     )
   })
 
-  test('is reported by calls that take only some of the options of join', { tags: 'slow' }, async () => {
+  test('is reported to the logger by calls that take the options of join, but cannot apply it', async () => {
+    allowWarnings('TUTTI_OPTION_IGNORED')
+    const notes: string[] = []
+    const logger = guardedLogger(({ message }) => notes.push(message))
+    const ofProcess = { faults: 'loss=0.1', leaveOn: ['SIGTERM'], exitOnFailure: true, logger } as const
+    await sim.join('x', { name: 'b', ...ofProcess })
     const noPorts = { network: { close() {} } } as Ports
-    const warnings = await optionWarningsOf(async () => {
-      const network = { interface: '127.0.0.1', port: Number(ownGroup().at(-1)) }
-      await (await openObserver('orders', { ...network, expect: 2 } as never)).close()
-      const ofProcess = { faults: 'loss=0.1', leaveOn: ['SIGTERM'], exitOnFailure: true }
-      await sim.join('x', { name: 'b', ...ofProcess })
-      const options = { ...ofProcess, signal: AbortSignal.abort() } as const
-      await expect(openGroup('x', options, noPorts)).rejects.toMatchObject({ code: 'ERR_TUTTI_ABORTED' })
-    })
-    expect(warnings.map(text => /^[^:;]+/.exec(text)![0])).toEqual([
-      'openObserver ignores the unknown option expect',
+    const opening = openGroup('x', { ...ofProcess, signal: AbortSignal.abort() }, noPorts)
+    await expect(opening).rejects.toMatchObject({ code: 'ERR_TUTTI_ABORTED' })
+    expect(notes.map(text => text.split(':')[0])).toEqual([
       'sim.join ignores the option faults',
       'openGroup ignores the option leaveOn',
       'openGroup ignores the option exitOnFailure',
@@ -168,15 +192,21 @@ describe('a misplaced option', () => {
   })
 })
 
-test('a state and a participant may have fields of their own, but a near miss is reported', async () => {
-  const warnings = await optionWarningsOf(async () => {
-    const state = { snapshot: () => 'x', restore() {}, restored: false, manualCheckpoint: true }
-    await sim.join('x', { name: 'b', state: state as never })
-    const participant = { prepare() {}, commit() {}, abort() {}, prepared: [], recovr: () => [] }
-    await sim.until(transactions(group, 'bank', participant))
-  })
-  expect(warnings).toEqual([
-    'state ignores the unknown option manualCheckpoint (did you mean manualCheckpoints?)',
-    'a participant ignores the unknown option recovr (did you mean recover?)',
-  ])
+test('openObserver accepts all options of join, and no others', { tags: 'slow' }, async () => {
+  const options = { interface: '127.0.0.1', port: Number(ownGroup().at(-1)), expect: 2 }
+  await (await openObserver('orders', options)).close()
+  await expect(openObserver('orders', { ...options, colour: 1 } as never)).rejects.toThrow('unknown option colour')
+})
+
+test('a state and a participant may have fields of their own, but a near miss is rejected', async () => {
+  const state = { snapshot: () => 'x', restore() {}, restored: false }
+  await expect(sim.join('x', { name: 'b', state: { ...state, manualCheckpoint: true } as never })).rejects.toThrow(
+    'state: unknown option manualCheckpoint (did you mean manualCheckpoints?)',
+  )
+  await sim.join('x', { name: 'b', state })
+  const participant = { prepare() {}, commit() {}, abort() {}, prepared: [], resources: new Map() }
+  await expect(transactions(group, 'bank', { ...participant, recovr: () => [] } as never)).rejects.toMatchObject(
+    refusal('participant: unknown option recovr (did you mean recover?)'),
+  )
+  await sim.until(transactions(group, 'bank', participant))
 })
