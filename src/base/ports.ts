@@ -302,11 +302,6 @@ export interface LogPort {
    */
   append(entries: readonly LogEntry[], sync: boolean): number
   /**
-   * Announces that records of this format version follow. Before it writes them, the port makes sure that releases
-   * without that version refuse the log.
-   */
-  raiseVersion?(version: number): void
-  /**
    * Reads the written records from number `from` on, in groups. It also yields records that are written meanwhile, and
    * ends when it has reached the last one.
    * @param chunkBytes  how much to read between two turns of the event loop. Default: 4 MiB

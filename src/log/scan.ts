@@ -27,7 +27,7 @@ export interface LogFault {
 }
 
 export interface LogScan {
-  /** The header of the first intact file, with the version of the last one. Undefined if no file is intact. */
+  /** The header of the first intact file, with the version of the last of `segments`. Undefined if no file is intact. */
   readonly header: FileHeader | undefined
   readonly segments: readonly Segment[]
   /** From the oldest to the newest. */
@@ -53,7 +53,7 @@ export async function scanLog(disk: Disk, visit: (block: Block) => void, group?:
   const headers: (FileHeader | undefined)[] = []
   for (const { name } of files) headers.push(await headerOf(disk, name))
   const good = headers.filter(each => each !== undefined)
-  const header = good.length === 0 ? undefined : { ...good[0], version: good.at(-1)!.version }
+  const header = good.at(0)
   if (header !== undefined && group !== undefined && header.group !== group) {
     throw optionError(`${disk.path} has the log of the group "${header.group}", not "${group}".`)
   }
@@ -92,7 +92,8 @@ export async function scanLog(disk: Disk, visit: (block: Block) => void, group?:
     (name.endsWith('.tmp') && numberIn('checkpoint', name.slice(0, -'.tmp'.length)) !== undefined) ||
     (numberIn('segment', name) !== undefined && !kept.has(name))
   const surplus = entries.map(({ name }) => name).filter(isSurplus)
-  return { header, segments, checkpoints, last: next - 1, fault, surplus, rotated: rotatedFiles(entries) }
+  const current = header && { ...header, version: (headers[segments.length - 1] ?? header).version }
+  return { header: current, segments, checkpoints, last: next - 1, fault, surplus, rotated: rotatedFiles(entries) }
 }
 
 /**

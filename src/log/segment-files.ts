@@ -26,10 +26,14 @@ interface OpenFile {
 export class SegmentFiles {
   /** From the oldest to the newest, and never empty. */
   readonly segments: Segment[]
+  /** For the header of each new file. */
+  readonly identity: LogIdentity
   readonly #disk: Disk
-  #identity: LogIdentity
-  /** The current segment has an older version than `#identity`. */
-  #isOutdated = false
+  /**
+   * The current segment has another version than `identity`. It keeps that version until a record is written, so a log
+   * that is only read, or that its member refuses, does not change its format.
+   */
+  #isOutdated: boolean
   readonly #segmentBytes: number
   #current: OpenFile
   /** Full segments, open until their sync. */
@@ -43,10 +47,21 @@ export class SegmentFiles {
   #torn: EncodedBlock | undefined
   #onSync: (() => void) | undefined
 
-  /** @param file  the last of `segments`, open for writing */
-  constructor(disk: Disk, identity: LogIdentity, segmentBytes: number, segments: Segment[], file: DiskFile) {
+  /**
+   * @param file  the last of `segments`, open for writing
+   * @param fileVersion  the version in the header of that file
+   */
+  constructor(
+    disk: Disk,
+    identity: LogIdentity,
+    segmentBytes: number,
+    segments: Segment[],
+    file: DiskFile,
+    fileVersion = identity.version,
+  ) {
     this.#disk = disk
-    this.#identity = identity
+    this.identity = identity
+    this.#isOutdated = fileVersion !== identity.version
     this.#segmentBytes = segmentBytes
     this.segments = segments
     this.#current = { name: segments.at(-1)!.name, file }
@@ -55,11 +70,6 @@ export class SegmentFiles {
   /** Whether a full segment waits for its sync, which every sync level requires. */
   get isSyncDue(): boolean {
     return this.#full.length > 0
-  }
-
-  /** Has the version for the next file. */
-  get identity(): LogIdentity {
-    return this.#identity
   }
 
   /** The next block begins a new segment. Only whole files are deleted, so segments should end near checkpoints. */
@@ -73,13 +83,6 @@ export class SegmentFiles {
 
   abandonSegment(): void {
     this.#isAbandoned = true
-  }
-
-  /** The next records go into a segment of at least that version. */
-  raiseVersion(version: number): void {
-    if (version <= this.#identity.version) return
-    this.#identity = { ...this.#identity, version }
-    this.#isOutdated = true
   }
 
   /**
@@ -132,15 +135,14 @@ export class SegmentFiles {
   /** The current segment has no record yet, so it can begin again. */
   async #rewriteHeader(first: number): Promise<void> {
     const { name, file } = this.#current
-    const identity = this.#identity
     this.segments.at(-1)!.bytes = FILE_HEADER_BYTES
     this.#lastHeaderAt = 0
     const emptied = await naming(this.#disk, name, () => this.#disk.open(name, FILE_HEADER_BYTES))
     try {
       await naming(this.#disk, name, () => emptied.sync())
-      await file.write([encodeFileHeader({ ...identity, kind: 'segment', first })], 0)
+      await file.write([encodeFileHeader({ ...this.identity, kind: 'segment', first })], 0)
       await naming(this.#disk, name, () => emptied.sync())
-      this.#isOutdated = identity !== this.#identity
+      this.#isOutdated = false
     } catch (error) {
       throw isFullError(error) ? error : logError(this.#disk, name, error)
     } finally {
@@ -155,15 +157,13 @@ export class SegmentFiles {
       })
     }
     const name = fileName('segment', first)
-    const identity = this.#identity
-    const file = await createFile(this.#disk, name, 'segment', first, identity).catch(error => {
+    const file = await createFile(this.#disk, name, 'segment', first, this.identity).catch(error => {
       if (!isGone(error)) throw error
     })
     // The directory is gone. The open file keeps the member running, whose memory may hold the last copy of the data.
     if (file === undefined) return
-    this.#isEnding = this.#isAbandoned = false
+    this.#isEnding = this.#isAbandoned = this.#isOutdated = false
     this.#lastHeaderAt = 0
-    this.#isOutdated = identity !== this.#identity
     this.#full.push(this.#current)
     this.#current = { name, file }
     this.segments.push({ name, first, bytes: FILE_HEADER_BYTES })

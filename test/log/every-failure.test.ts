@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest'
 import type { Disk } from '../../src/log/disk.js'
 import { openLog } from '../../src/log/disk-log.js'
 import { scanLog } from '../../src/log/scan.js'
-import { FILE_HEADER_BYTES, LOG_VERSION_MAX } from '../../src/log/segment.js'
-import { SETTINGS, type SimHost, simHost } from './hosts.js'
+import { FILE_HEADER_BYTES } from '../../src/log/segment.js'
+import { SETTINGS, type SimHost, simHost, writeInFormat } from './hosts.js'
 import { chunksOf, entry, Progress, readAll, textsOf } from './log-suite.js'
 
 /** A full disk refuses only the calls that need room. */
@@ -34,28 +34,30 @@ function faulty(disk: Disk, code: Code, fails: (call: string) => boolean): Disk 
 interface Sizes {
   readonly recordBytes: number
   readonly segmentBytes: number
+  /** The log exists already, in format 1 and with this many records. */
+  readonly oldRecords?: number
 }
 
 const textOf = (number: number, { recordBytes }: Sizes) => `${number}`.padEnd(recordBytes, '.')
 
-/** Appends, rises of the format, checkpoints and trimming, each while a write may be waiting for room. */
+/** Appends, checkpoints and trimming, each while a write may be waiting for room. */
 async function live({ sim, timer }: SimHost, disk: Disk, sizes: Sizes) {
   const progress = new Progress()
   const saved: number[] = []
   const expectLogError = error => void expect(error.code).toMatch(/^ERR_TUTTI_LOG/)
-  const log = await openLog(disk, timer, { ...SETTINGS, ...sizes, reserveBytes: 65_536 }).catch(expectLogError)
+  const log = await openLog(disk, timer, { ...SETTINGS, segmentBytes: sizes.segmentBytes, reserveBytes: 65_536 }).catch(
+    expectLogError,
+  )
   if (log === undefined) return disk.release().then(() => ({ progress, saved, appended: 0 }))
   log.start(progress)
   const save = (upTo: number) =>
     log.save(upTo, chunksOf('state', `${upTo}`)).then(() => saved.push(upTo), expectLogError)
   const steps = {
     4: () => save(4),
-    5: () => log.raiseVersion(LOG_VERSION_MAX),
     9: () => save(8),
     10: () => log.release(5),
   }
-  log.raiseVersion(LOG_VERSION_MAX - 1)
-  for (let number = 1; number <= 11; number++) {
+  for (let number = log.last + 1; number <= 11; number++) {
     log.append([entry(textOf(number, sizes))], true)
     await sim.sleep(200)
     await steps[number]?.()
@@ -68,6 +70,10 @@ async function live({ sim, timer }: SimHost, disk: Disk, sizes: Sizes) {
 /** Fails call number `n`, and the next `repeats` calls of its kind. Returns false if the life has fewer calls. */
 async function survives(n: number, code: Code, repeats: number, sizes: Sizes): Promise<boolean> {
   const host = simHost(n)
+  if (sizes.oldRecords !== undefined) {
+    const texts = Array.from({ length: sizes.oldRecords }, (_, i) => textOf(i + 1, sizes))
+    await writeInFormat(host, 1, texts.map(entry))
+  }
   let calls = 0
   let failed: string | undefined
   const disk = faulty(host.disk.mount(), code, call => {
@@ -80,14 +86,14 @@ async function survives(n: number, code: Code, repeats: number, sizes: Sizes): P
 
   const reader = host.disk.mount()
   const { segments } = await host.until(scanLog(reader, () => {}))
-  // Earlier releases take anything after the last block of a full segment for damage.
+  // A failed write leaves nothing after the last block of a full segment.
   const full = segments.slice(0, -1).map(({ name, bytes }) => ({ name, bytes }))
   expect(await host.until(reader.list()), where).toEqual(expect.arrayContaining(full))
   await reader.release()
 
   const log = await host.until(host.open())
   const records = await host.until(readAll(log))
-  expect(log.last, where).toBeGreaterThanOrEqual(progress.syncedTo)
+  expect(log.last, where).toBeGreaterThanOrEqual(Math.max(progress.syncedTo, sizes.oldRecords ?? 0))
   expect(log.last - records.length, where).toBeLessThanOrEqual(log.checkpoints.at(-1) ?? 0)
   expect(textsOf(records), where).toEqual(records.map(({ number }) => textOf(number, sizes)))
   expect(log.checkpoints, where).toEqual(expect.arrayContaining(saved.slice(-1)))
@@ -112,6 +118,9 @@ describe.each([
   }
 
   test('if segments fill up', () => failEach({ recordBytes: 1_500, segmentBytes: 4_096 }))
+  test.each([0, 1])('if its format rises after %i records', { tags: 'slow' }, oldRecords =>
+    failEach({ recordBytes: 1_500, segmentBytes: 4_096, oldRecords }),
+  )
   test('if checkpoints end the segments', { tags: 'slow' }, () =>
     failEach({ recordBytes: 100_000, segmentBytes: 1 << 26 }),
   )

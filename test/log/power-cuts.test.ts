@@ -4,7 +4,7 @@ import { expect, it } from 'vitest'
 import type { LogPort } from '../../src/base/ports.js'
 import { SeededRandom } from '../../src/sim/random.js'
 import { EVERY_CASE, SOAK } from '../tier.js'
-import { type SimHost, simHost } from './hosts.js'
+import { type SimHost, simHost, writeInFormat } from './hosts.js'
 import { chunksIn, chunksOf, entry, Progress, readAll, textsOf } from './log-suite.js'
 
 const SEEDS = SOAK ? 3_000 : EVERY_CASE ? 200 : 80
@@ -68,12 +68,16 @@ async function use(host: SimHost, log: LogPort, random: SeededRandom, promised: 
   return progress
 }
 
-/** Plays one life after another on one disk. Each of them ends at a random time, by a crash or a power cut. */
+/**
+ * Plays one life after another on one disk. Each of them ends at a random time, by a crash or a power cut. With an
+ * even seed, the log begins in an earlier format.
+ */
 async function play(seed: number): Promise<void> {
   const host = simHost(seed)
   const random = new SeededRandom(seed + 1000)
   const settings = { sync: random.pick(['always', 'interval', 'never'] as const), segmentBytes: SEGMENT_BYTES }
   const promised = { written: 0, synced: 0, checkpoint: 0 }
+  if (seed % 2 === 0) await writeInFormat(host, 1, [])
   for (let life = 0; life < LIVES; life++) {
     const opening = host.open(settings)
     // Some lives end while the log is being opened.

@@ -4,11 +4,11 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import type { LogPort } from '../../src/base/ports.js'
 import { BLOCK_HEADER_BYTES, encodeBlock, RECORD_HEADER_BYTES, validBlocks } from '../../src/log/block.js'
 import {
+  CRASH_TOLERANT_LOG_VERSION,
   decodeFileHeader,
   encodeFileHeader,
   FILE_HEADER_BYTES,
   fileName,
-  LOG_VERSION,
   LOG_VERSION_MAX,
 } from '../../src/log/segment.js'
 import { type FileHost, fileHost } from './hosts.js'
@@ -51,7 +51,9 @@ async function make(
   first: number,
   ...blocks: readonly [bodies: (string | Uint8Array)[], synced: number][]
 ): Promise<void> {
-  const parts = [encodeFileHeader({ kind: 'segment', version: LOG_VERSION, group: 'orders', salt: SALT, first })]
+  const parts = [
+    encodeFileHeader({ kind: 'segment', version: CRASH_TOLERANT_LOG_VERSION, group: 'orders', salt: SALT, first }),
+  ]
   let next = first
   for (const [bodies, synced] of blocks) {
     const entries = bodies.map(body => entry(body))

@@ -5,7 +5,6 @@ import { readerOf } from '../log-reader.js'
 import { PersistentState } from '../persistent-state.js'
 import { readPersistentState } from '../read-persistent-state.js'
 import { scanLog } from '../scan.js'
-import { BYZANTINE_LOG_VERSION } from '../segment.js'
 import { copyLog } from './copy.js'
 
 /** The bytes of a backup of a log that no member uses. The log does not change. */
@@ -13,7 +12,7 @@ export async function* copyStoppedLog(disk: Disk, timeOfDayMs: number): AsyncGen
   const persisted = new PersistentState()
   const scan = await scanLog(disk, ({ records }) => persisted.takeAll(records))
   if (scan.fault?.isTorn === false) throw corrupt(disk, scan.fault)
-  if (persisted.isByzantine || scan.header?.version === BYZANTINE_LOG_VERSION)
+  if (persisted.isByzantine)
     throw optionError(
       `${disk.path} has the log of a Byzantine group, whose signatures must be checked: pass the public keys of its members with --members.`,
     )

@@ -64,7 +64,6 @@ export class ByzantineReplicas implements BudgetedStates {
   readonly scheduler: Scheduler
   /** Everything that reads or changes the table at a place in the total order goes through it. */
   readonly inputs: ReplayQueue
-  readonly #journal: ByzantineSetup['journal']
   readonly #context: MemberContext
   readonly #upgrade: Upgrade
   #rank: number
@@ -89,7 +88,6 @@ export class ByzantineReplicas implements BudgetedStates {
     this.#context = context
     this.#upgrade = upgrade
     this.#rank = roster.names.indexOf(context.options.name)
-    this.#journal = journal
     this.scheduler = new Scheduler(context.budget)
     this.inputs = new ReplayQueue(this.scheduler, context.clock)
     this.keeper = new SnapshotKeeper(context, {
@@ -243,7 +241,6 @@ export class ByzantineReplicas implements BudgetedStates {
 
   /** The table has level 1 or a later one. */
   #noteLevel(): void {
-    this.#journal?.raiseVersion(this.table.level)
     for (const { candidate } of this.#open.values())
       if (candidate !== undefined && this.table.isFetched(candidate.length)) this.keeper.add(candidate)
   }

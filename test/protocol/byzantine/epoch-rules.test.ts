@@ -125,21 +125,18 @@ test('B27: a member trusts no list that an earlier epoch has approved', () => {
   expect(discovery.learn(successionOf('abcd', 'abce', 'abc', 2), LINEAGE)).toBe(true)
 })
 
-test('B28: the last batch of an epoch is synced, in a log that earlier releases refuse', async () => {
+test('B28: the last batch of an epoch is synced', async () => {
   const port = {
     last: 0,
     checkpoints: [],
     read: () => [],
     start: vi.fn(),
     append: vi.fn(() => 1),
-    raiseVersion: vi.fn(),
   }
   const journal = await ByzantineJournal.open(port as never, first, 'a')
   journal.start({ onProgress() {} } as never)
   journal.ledger.position = position
   const batch = lastBatch(successionOf('abcd', 'abce', 'abc'))
-  journal.vote({ height: 5, round: 0, change: null, lock: null, batch }, [], () => {})
-  expect(port.raiseVersion).toHaveBeenCalledWith(4)
   journal.decide(journal.ledger.append({ batch, certificate: { round: 0, votes: [] } }, []))
   expect([port.append.mock.lastCall, journal.isEndingEpoch]).toEqual([[expect.anything(), true], true])
   port.start.mock.calls[0][0].synced(1)

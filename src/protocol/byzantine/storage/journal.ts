@@ -5,8 +5,6 @@ import { TuttiError } from '../../../base/errors.js'
 import type { DamagedLogOutcome, LogEntry, LogHandler, LogPort } from '../../../base/ports.js'
 import { isDamage } from '../../../log/disk.js'
 import { RECORD_TYPES } from '../../../log/record.js'
-import { EPOCHS_LOG_VERSION, GRAPHS_LOG_VERSION } from '../../../log/segment.js'
-import { GRAPH_LEVEL } from '../epochs/upgrade.js'
 import {
   type Certified,
   type CheckpointPosition,
@@ -166,11 +164,6 @@ export class ByzantineJournal {
     })
   }
 
-  /** The rules of that level apply, so releases without it must refuse the log. */
-  raiseVersion(level: number): void {
-    this.#port.raiseVersion?.(level < GRAPH_LEVEL ? EPOCHS_LOG_VERSION : GRAPHS_LOG_VERSION)
-  }
-
   /** @param blocks  the blocks of the record's batch */
   vote(voter: VoterRecord, blocks: readonly Uint8Array[], stored: () => void): void {
     this.voter = voter
@@ -235,12 +228,9 @@ export class ByzantineJournal {
     this.#save(checkpoint, this.#boundaries.get(checkpoint.height)!, error => this.#sink.failed(error))
   }
 
-  /**
-   * Keeps the proof of a checkpoint for backups. Without the voter's record, earlier releases would drop its blocks.
-   */
+  /** Keeps the proof of a checkpoint for backups. */
   prove(proof: CheckpointProof): void {
-    if (this.#failure === undefined && !this.#isClosed)
-      this.#port.append([this.#record(this.voter, null, { proof })], false)
+    if (this.#failure === undefined && !this.#isClosed) this.#port.append([this.#record(null, null, { proof })], false)
   }
 
   #endEpoch(): void {
@@ -291,7 +281,6 @@ export class ByzantineJournal {
   ): LogEntry {
     const { roster } = this.ledger
     const founders = this.#areFoundersDue ? this.#owner.founders.members : []
-    if (roster.epoch.number > 0 || voter?.batch?.succession) this.#port.raiseVersion?.(EPOCHS_LOG_VERSION)
     this.#areFoundersDue = false
     const body = JOURNAL_RECORD.encode({
       ...this.#owner.markIn(roster),

@@ -6,7 +6,6 @@
 import { optionError, TuttiError } from '../../../base/errors.js'
 import type { LogEntry, LogPort } from '../../../base/ports.js'
 import { RECORD_TYPES } from '../../../log/record.js'
-import { EPOCHS_LOG_VERSION } from '../../../log/segment.js'
 import { toolWriter } from '../../../log/tool-writer.js'
 import {
   type Certified,
@@ -62,7 +61,6 @@ export async function restoreArchive(archive: Audited, log: LogPort, next: NewGr
   const last = lastDecision(archive, next)
   const { write, finish } = toolWriter(log)
   try {
-    log.raiseVersion?.(EPOCHS_LOG_VERSION)
     await write([record({ proof: header.proof })])
     if (checkpoint !== undefined) await log.save(1, chunksOf(checkpoint.bytes))
     for (const snapshot of snapshots.flatMap(partsOf)) await write([record({ snapshot })])
