@@ -214,7 +214,8 @@ export class Receiver {
   /** Leaves the channel unread while a subscription is full, which closes the publishers' windows. */
   #regulate(): void {
     const { hasParking } = this.channel.group.internals
-    // Before 0.3: a subscription's retained values wait behind the messages, so pausing for it would deadlock.
+    // A subscription cannot be read until it has started. Only parking lets its start pass a paused channel, and there
+    // is none in a Byzantine group or between views.
     const isFull = hasParking ? this.#full.size > 0 : [...this.#full].some(each => !this.#starting.has(each))
     const isPaused = isFull || this.#isMissedDue || (this.#pauses > 0 && !this.#hasLeft)
     const resume = this.#resume

@@ -138,7 +138,6 @@ export class Locks {
       const end = this.#group.internals.readAheadDuring({
         behind: 'messages',
         awaits: incarnation => this.holderOf(name)?.by === incarnation,
-        awaitsProtocol: () => !this.#isQueued(name, id),
         reject: error => fail(error),
       })
       const unwatch = isReported ? this.#monitor.watch(name, id) : undefined

@@ -7,9 +7,7 @@ export interface AwaitedCall {
   /** The type of those messages. */
   readonly behind: Delivery['type']
   /** Whether the call waits for something that this member sends in order, such as a reply. */
-  awaits?(incarnation: string): boolean
-  /** Whether it waits for a report or vote of any member. That matters only without `MemberContext.hasParking`. */
-  awaitsProtocol?(): boolean
+  awaits(incarnation: string): boolean
   reject(error: TuttiError): void
 }
 

@@ -6,7 +6,7 @@ import { unreadAmong } from '../event-queue.js'
 /** A message is parked when it has waited for between one and two such periods. */
 const PERIOD_MS = 50
 
-/** Decides when unread messages are parked: see `UnreadLedger`. */
+/** Decides when unread messages are parked: see `UnreadLedger`. A Byzantine group parks none. */
 export class Parking {
   readonly #context: MemberContext
   readonly #queues: ReadonlyMap<number, EventQueue>

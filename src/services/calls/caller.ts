@@ -69,19 +69,14 @@ export class Caller {
     }
     const { signal } = call.options
     const detach = onAbort(signal, () => this.#fail(entry, aborted(signal!)))
-    const { readAhead } = this.#channel
-    const reject = (error: TuttiError): void => this.#fail(entry, error)
-    const end = readAhead.during({
+    const end = this.#channel.readAhead.during({
       behind: 'told',
       awaits: member => call.vote?.awaited.some(({ incarnation }) => incarnation === member) ?? false,
-      reject,
+      reject: error => this.#fail(entry, error),
     })
-    // Before 0.3: the list of a member's handlers, and whatever they send, wait behind its messages to the group.
-    const endForOlder = readAhead.during({ behind: 'messages', awaitsProtocol: () => true, reject })
     return call.result.promise.finally(() => {
       detach()
       end()
-      endForOlder()
     })
   }
 

@@ -17,9 +17,6 @@ const WINDOW_BYTES = 1_048_576
 /** How long a cancelled call waits for its outcome, which needs a quorum. */
 const CANCEL_MS_MAX = 2_000
 
-/** Depending on the protocol, a participant sends to all members or to the coordinator. */
-const VOTE_PATHS = ['messages', 'told'] as const
-
 export interface CallerOutput {
   /** Returns false if there is no open session. */
   begin(operation: OperationOf<'begin'>): boolean
@@ -72,16 +69,10 @@ export class TransactionCaller {
     const { promise, resolve, reject } = deferred<Committed>()
     const forget = onAbort(signal, () => this.#cancel(id))
     // A participant may await a send of its own.
-    const ends = VOTE_PATHS.map(behind =>
-      this.#host.channel.readAhead.during({
-        behind,
-        awaitsProtocol: () => true,
-        reject: error => this.#giveUp(id, error),
-      }),
-    )
+    const end = this.#host.channel.readAhead.duringWait()
     const detach = (): void => {
       forget()
-      for (const end of ends) end()
+      end()
     }
     const call: Call = { unsent: begin, signal, isChosen, detach, promise, resolve, reject }
     this.#calls.set(id, call)
@@ -157,15 +148,6 @@ export class TransactionCaller {
   #onArrived(id: string): void {
     this.#bytesOnTheirWay -= this.#onTheirWay.get(id) ?? 0
     this.#onTheirWay.delete(id)
-  }
-
-  /** Frees a loop that awaits this call, and keeps its votes from arriving. The transaction itself continues. */
-  #giveUp(id: string, error: TuttiError): void {
-    const problem =
-      'waits behind messages that this member has not read. Continue to read, and then call outcome(error.id)'
-    if (this.#calls.get(id)?.unsent !== undefined) this.#take(id)!.reject(error)
-    else this.fail(new TransactionError('ERR_TUTTI_FATE_UNKNOWN', id, problem, undefined, error))
-    this.resume()
   }
 
   #cancel(id: string): void {

@@ -75,8 +75,8 @@ export const backlogMutants = [
   {
     name: 'backlog: lets a call wait for ever behind the messages of former members',
     file: 'src/runtime/unread/read-ahead.ts',
-    find: 'return engine.crashTolerant.parked.of(type, sender)',
-    replace: 'return engine.crashTolerant.parked.of(type, sender) - engine.crashTolerant.parked.excess',
+    find: 'parked.of(type, sender) ?? 0',
+    replace: 'parked.of(type, sender) - this.#context.engine.crashTolerant?.parked.excess',
     tests,
   },
 ]
