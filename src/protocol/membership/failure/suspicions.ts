@@ -13,6 +13,10 @@ export const VALID_MS = 1_500
 
 const NOBODY: ReadonlySet<number> = new Set()
 
+/** The coordinator is the most senior voter that is not to be excluded. */
+export const coordinatorAmong = (voters: readonly number[], excluded: ReadonlySet<number>): number | undefined =>
+  voters.find(rank => !excluded.has(rank))
+
 /**
  * Collects which members of a view suspect which others, and derives whom to exclude. The suspicion of one member is
  * not enough if another one could confirm it, because the fault may lie in the one link between the two
@@ -129,7 +133,8 @@ export class Suspicions {
     if (this.isSteady || !this.hasQuorum) return []
     const excluded = this.excludable(nowMs)
     if (!this.#electorate.isQuorum(rank => !excluded.has(rank))) return []
-    const coordinator = this.#electorate.acceptors.find(rank => !excluded.has(rank))!
+    // An acceptor that does not vote is never chosen: the voters rank first, and the quorum that stays has one.
+    const coordinator = coordinatorAmong(this.#electorate.acceptors, excluded)!
     return [...excluded].filter(rank => nowMs - (this.#since.get(rank)?.get(coordinator) ?? nowMs) >= OVERDUE_MS)
   }
 
