@@ -10,8 +10,8 @@ const POLL_MS = 500
 /** This many handlers may run in vain, besides those that run at once, before that is a sign of overload. */
 const TOLERATED_WASTE = 2
 /** Shares of the callers' patience. Between them, the oldest request is about to be given up, and is passed over. */
-const PASSED_AFTER = 0.5
-const OUTLASTED_AFTER = 2
+const DOOMED_FROM = 0.5
+const DOOMED_UNTIL = 2
 
 /** A request that waits for a place. */
 export interface QueuedRequest {
@@ -112,12 +112,15 @@ export class HandlerPool {
     this.#isStarting = false
   }
 
-  /** The newest if the oldest is about to be given up. One that has outlasted the others evidently is not. */
+  /**
+   * The newest if the oldest is about to be given up. One that has outlasted the others evidently is not. Unlike in a
+   * `RequestQueue`, it does not end the overload, because the requests behind it may have shorter timeouts.
+   */
   get #next(): Entry {
     const { oldest, newest } = this.#queue
     if (this.#patienceMs === undefined) return oldest!
     const share = (this.#context.clock.now() - oldest!.queuedAtMs) / this.#patienceMs
-    return share > PASSED_AFTER && share < OUTLASTED_AFTER ? newest! : oldest!
+    return share > DOOMED_FROM && share < DOOMED_UNTIL ? newest! : oldest!
   }
 
   #remove(entry: Entry): void {

@@ -4,9 +4,9 @@ import type { OutgoingRequest } from './outgoing-request.js'
 import type { RequestRoute } from './route.js'
 
 /** Shares of the callers' patience. The oldest request is passed over once it has waited for the first. */
-const PASSED_AFTER = 0.25
+const NEWEST_FIRST_AFTER = 0.25
 /** Callers that await each reply never let the queue run empty. So an overload also ends if a request outlasts this. */
-const OUTLASTED_AFTER = 3
+const OVERLOAD_ENDS_AFTER = 3
 
 /** The requests that wait until a target of their route has room, in the order of the calls. */
 export class RequestQueue extends LinkedList<OutgoingRequest> {
@@ -33,8 +33,8 @@ export class RequestQueue extends LinkedList<OutgoingRequest> {
     const { oldest, newest, patienceMs } = this
     if (patienceMs === undefined || !oldest?.hasTimeout || !newest!.hasTimeout) return oldest
     const waitedMs = clock.now() - oldest.calledAtMs
-    if (waitedMs > OUTLASTED_AFTER * patienceMs) this.patienceMs = undefined
-    else if (waitedMs > PASSED_AFTER * patienceMs) return newest
+    if (waitedMs > OVERLOAD_ENDS_AFTER * patienceMs) this.patienceMs = undefined
+    else if (waitedMs > NEWEST_FIRST_AFTER * patienceMs) return newest
     return oldest
   }
 
