@@ -1,6 +1,11 @@
 import { NOTHING } from './async.js'
 import type { UnreadStats } from './types.js'
 
+/** A loop that has taken nothing for this time may be waiting for its own unread messages, and gets to read ahead. */
+export const STALL_MS = 100
+/** What a loop awaits is rejected after its unread messages have held it up for this time. */
+export const READER_STUCK_MS = 5_000
+
 /** A loop or a callback of the application that takes buffered messages one at a time. `leave` lets it catch up. */
 export interface Reader extends Pick<UnreadStats, 'kind' | 'subject'> {
   /**

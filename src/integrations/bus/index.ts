@@ -355,7 +355,7 @@ export class TopicBus<
     const delivery = checkPublishOptions(options)
     const { retain, queue = this.#queues, signal } = options
     const lost = options.lost && bound(options.lost)
-    this.#receiver?.requests.onPublished()
+    this.#receiver?.readAhead.onPublished()
     if (retain) {
       checkRetainedTopic(topic)
       this.#checkMaySend()

@@ -19,7 +19,7 @@ import {
 import { listenTo } from '../shared-listeners.js'
 import { bytesOf, dataOf, type Publication } from './backlog.js'
 import { RetainedConflicts } from './conflicts.js'
-import { LoopRequests } from './loop-requests.js'
+import { SubscriptionReadAhead } from './read-ahead.js'
 import { RetainedIndex } from './retained-index.js'
 import type { PackedRoute, Route, Routes } from './routes.js'
 import { NOTHING_RETAINED, type RetainedStart, type TopicSubscription } from './subscription.js'
@@ -50,7 +50,7 @@ export class Receiver {
   /** Undefined in a Byzantine group. */
   readonly retention: Retention | undefined
   readonly conflicts: RetainedConflicts
-  readonly requests: LoopRequests
+  readonly readAhead: SubscriptionReadAhead
   readonly #stopListening: () => void
   readonly #forgetReaders: () => void
   #audiences: readonly Audience[] = []
@@ -87,7 +87,7 @@ export class Receiver {
     this.#hasLeft = channel.group.internals.lifecycle.isClosed
     this.retention = StateRelay.of(channel, TOPICS_PREFIX + channel.name, TOPICS_MACHINE, this.#relayListener())
     this.conflicts = new RetainedConflicts(channel.group, () => this.retention?.lastState)
-    this.requests = new LoopRequests(channel, {
+    this.readAhead = new SubscriptionReadAhead(channel, {
       full: this.#full,
       subscriptions: () => this.#subscriptions,
       hasCallbacks: () => this.#audiences.some(({ routes }) => routes.hasSubscribers),
@@ -206,7 +206,7 @@ export class Receiver {
 
   #waitFor(subscription: TopicSubscription): void {
     this.#full.add(subscription)
-    if (subscription.slowsPublishers) this.requests.watch()
+    if (subscription.slowsPublishers) this.readAhead.watch()
     else void subscription.watchLag()
     this.#regulate()
   }

@@ -152,7 +152,7 @@ export const topicMutants = [
   {
     name: 'bus: does not read ahead for a reply',
     file: 'src/integrations/bus/receiver.ts',
-    find: 'this.requests.watch()',
+    find: 'this.readAhead.watch()',
     replace: 'void 0',
     tests: ['test/integrations/topic-loops.test.ts'],
   },

@@ -1,14 +1,11 @@
 // A full subscription pauses its bus. If its loop has published a request and awaits the reply on the same bus, that is
-// a deadlock. Nothing tells what a loop awaits, so this file infers it from the order of the application's calls, as
-// `LoopCalls` does for channels.
+// a deadlock. On a channel, `ReadAhead` knows each pending call and whom it awaits. Here a request is just a message,
+// and the wait for its reply is just a read. So this file infers both from the order of the application's calls.
 import { type Channel, TuttiError } from 'tutti'
 import { type Deferred, deferred } from '../../base/async.js'
+import { READER_STUCK_MS, STALL_MS } from '../../base/reader.js'
 import { nextMoment } from './moments.js'
 import type { TopicSubscription } from './subscription.js'
-
-const POLL_MS = 100
-/** A loop that has taken no message for this long is not merely slow. */
-const STUCK_MS = 5_000
 
 /** The time that a loop spends on one message while its subscription is full. */
 interface Stall {
@@ -29,7 +26,7 @@ export interface BusReaders {
 }
 
 /** Lets the subscription of a loop that seems to await a reply read ahead, and fails the wait at the bound. */
-export class LoopRequests {
+export class SubscriptionReadAhead {
   readonly #channel: Channel
   readonly #readers: BusReaders
   readonly #stalls = new Map<TopicSubscription, Stall>()
@@ -46,7 +43,7 @@ export class LoopRequests {
 
   /** A subscription has become full. */
   watch(): void {
-    this.#channel.group.internals.schedule(POLL_MS, this.#poll)
+    this.#channel.group.internals.schedule(STALL_MS, this.#poll)
   }
 
   readonly #poll = (): void => {
@@ -66,7 +63,7 @@ export class LoopRequests {
 
   #onStall(loop: TopicSubscription, stall: Stall): void {
     const { events, group } = this.#channel
-    stall.ms += POLL_MS
+    stall.ms += STALL_MS
     if (!events.hasUnread) return
     const hasPublished = this.#publishedAt > loop.tookAt
     const waiting = this.#readers.subscriptions().filter(each => each !== loop && each.isAwaited)
@@ -74,9 +71,9 @@ export class LoopRequests {
     const isLikely = hasPublished && replies.length > 0
     // A callback or another loop may pass the reply on, and the request may have taken another way.
     const isPossible = hasPublished ? waiting.length > 0 || this.#readers.hasCallbacks() : replies.length > 0
-    if (!isLikely && !(isPossible && stall.ms >= STUCK_MS)) return
+    if (!isLikely && !(isPossible && stall.ms >= READER_STUCK_MS)) return
     if (loop.readAhead(group.internals.readAheadBytesMax)) return
-    stall.boundMs += POLL_MS
+    stall.boundMs += STALL_MS
     const problem =
       `the subscription to ${loop.pattern} is full, and blocks all messages of its bus, including the reply. ` +
       'Do not await a reply in its loop, or raise its highWaterMark'
@@ -84,7 +81,7 @@ export class LoopRequests {
       stall.reported = deferred()
       void group.internals.watchTask(stall.reported.promise, problem)
     }
-    if (!isLikely || stall.boundMs < STUCK_MS) return
+    if (!isLikely || stall.boundMs < READER_STUCK_MS) return
     for (const reply of replies) reply.fail(new TuttiError('ERR_TUTTI_UNREAD', problem))
   }
 }
