@@ -3,7 +3,7 @@ import { type Deferred, deferred } from '../../base/async.js'
 import type { BrokerChange, BrokerState } from '../../services/machines/mqtt/broker-state.js'
 import { isLost } from '../reporter.js'
 
-interface Write {
+interface PendingChange {
   change: BrokerChange
   readonly result: Deferred<void>
 }
@@ -18,7 +18,7 @@ interface Write {
 export class ChangeQueue {
   readonly #group: Group
   readonly #replica: Replica<BrokerState, BrokerChange>
-  readonly #writes = new Set<Write>()
+  readonly #changes = new Set<PendingChange>()
   #attemptCount = 0
   /** The stint of this round. Undefined after a loss. */
   #stint: object | undefined
@@ -29,7 +29,7 @@ export class ChangeQueue {
   }
 
   get pending(): BrokerChange[] {
-    return Array.from(this.#writes, ({ change }) => change)
+    return Array.from(this.#changes, ({ change }) => change)
   }
 
   get #isBrokenOff(): boolean {
@@ -37,24 +37,24 @@ export class ChangeQueue {
   }
 
   send(change: BrokerChange): Promise<void> {
-    const write = { change, result: deferred<void>() }
-    this.#writes.add(write)
+    const pending = { change, result: deferred<void>() }
+    this.#changes.add(pending)
     if (this.#attemptCount === 0) this.#beginRound()
-    else if (!this.#isBrokenOff) void this.#attempt(write)
-    return write.result.promise
+    else if (!this.#isBrokenOff) void this.#attempt(pending)
+    return pending.result.promise
   }
 
   /** Resolves when the changes so far have been applied or have failed. */
   async settled(): Promise<void> {
-    await Promise.allSettled(Array.from(this.#writes, ({ result }) => result.promise))
+    await Promise.allSettled(Array.from(this.#changes, ({ result }) => result.promise))
   }
 
   #beginRound(): void {
     this.#stint = this.#group.internals.stint
-    for (const write of this.#writes) void this.#attempt(write)
+    for (const pending of this.#changes) void this.#attempt(pending)
   }
 
-  async #attempt(write: Write): Promise<void> {
+  async #attempt(pending: PendingChange): Promise<void> {
     let isPostponed = false
     const isObsolete = (): boolean => {
       isPostponed = this.#isBrokenOff
@@ -62,20 +62,20 @@ export class ChangeQueue {
     }
     this.#attemptCount++
     try {
-      await this.#replica.send(write.change, { isObsolete })
-      if (!isPostponed) this.#remove(write).resolve()
+      await this.#replica.send(pending.change, { isObsolete })
+      if (!isPostponed) this.#remove(pending).resolve()
     } catch (error) {
       if (isLost(error)) {
         this.#stint = undefined
-        write.change = remainderOf(write.change, this.#replica.state)
-      } else this.#remove(write).reject(error)
+        pending.change = remainderOf(pending.change, this.#replica.state)
+      } else this.#remove(pending).reject(error)
     }
     if (--this.#attemptCount === 0) this.#beginRound()
   }
 
-  #remove(write: Write): Deferred<void> {
-    this.#writes.delete(write)
-    return write.result
+  #remove(pending: PendingChange): Deferred<void> {
+    this.#changes.delete(pending)
+    return pending.result
   }
 }
 

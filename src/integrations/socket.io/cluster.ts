@@ -17,9 +17,9 @@ import { historyMachine } from '../../services/machines/socket.io/machine.js'
 import { watchOutages } from '../outages.js'
 import { isLost } from '../reporter.js'
 import { watchForStall } from '../stall.js'
+import { CommandQueue, type EncodedCommand } from './command-queue.js'
 import { FifoRoute } from './fifo-route.js'
 import { type Answered, ServerRequests } from './requests.js'
-import { CommandQueue, type EncodedCommand } from './send-queue.js'
 
 /** The adapter of a namespace, as the cluster sees it. */
 export interface NamespaceAdapter {

@@ -1,6 +1,6 @@
 import type { Channel, Group } from 'tutti'
 import { type ClusterCommand, decodeCommand, encodeCommand } from '../../services/machines/socket.io/command.js'
-import { CommandQueue } from './send-queue.js'
+import { CommandQueue } from './command-queue.js'
 
 export interface FifoListener {
   /** Receives a command from another server, or undefined if it is malformed. */

@@ -9,7 +9,7 @@
 // `socket.conn.close` of each recipient.
 import { TuttiError } from 'tutti'
 import { matches, type Target } from '../../services/machines/socket.io/command.js'
-import { BACKLOG_BYTES_MAX, OVERHEAD_BYTES } from './send-queue.js'
+import { BACKLOG_BYTES_MAX, OVERHEAD_BYTES } from './command-queue.js'
 import type { Socket, SocketNamespace } from './sessions.js'
 
 /** The packet type that confirms a connection. */

@@ -8,7 +8,7 @@ import { Fifo } from '../../runtime/fifo.js'
 export type EncodedCommand = readonly [id: Id | null, isRepeated: boolean, command: Uint8Array]
 type Id = string | number
 
-interface Outgoing {
+interface PendingCommand {
   readonly id: Id
   readonly bytes: Uint8Array
   readonly done?: (() => void) | undefined
@@ -34,9 +34,9 @@ export class CommandQueue {
   readonly #submit: (change: EncodedCommand) => Promise<void>
   readonly #report: (error: unknown) => void
   readonly #idPrefix = randomBytes(6).toString('base64')
-  readonly #inFlight = new Map<unknown, Outgoing>()
-  #backlog = new Fifo<Outgoing>()
-  #orphans: Outgoing[] = []
+  readonly #inFlight = new Map<unknown, PendingCommand>()
+  #backlog = new Fifo<PendingCommand>()
+  #orphans: PendingCommand[] = []
   #backlogBytes = 0
   #inFlightBytes = 0
   #lastNumber = 0
@@ -69,12 +69,12 @@ export class CommandQueue {
 
   /** Completes a command that has been delivered back, or never will be. */
   settle(id: unknown): void {
-    const outgoing = this.#inFlight.get(id)
-    if (outgoing === undefined) return
+    const command = this.#inFlight.get(id)
+    if (command === undefined) return
     this.#inFlight.delete(id)
-    this.#inFlightBytes -= outgoing.bytes.length
+    this.#inFlightBytes -= command.bytes.length
     this.settled++
-    outgoing.done?.()
+    command.done?.()
     // Do not send from within a delivery of the group.
     if (this.#backlogBytes > 0) queueMicrotask(() => this.#pump())
   }
@@ -99,9 +99,9 @@ export class CommandQueue {
     for (const id of this.#inFlight.keys()) if (typeof id !== 'string') this.settle(id)
     const repeated = [...this.#orphans.splice(0), ...this.#inFlight.values()]
     this.#backlog = new Fifo([...repeated, ...this.#backlog.peek()])
-    for (const outgoing of repeated) {
-      outgoing.isRepeated = true
-      this.#backlogBytes += outgoing.bytes.length + OVERHEAD_BYTES
+    for (const command of repeated) {
+      command.isRepeated = true
+      this.#backlogBytes += command.bytes.length + OVERHEAD_BYTES
     }
     this.#inFlight.clear()
     this.#inFlightBytes = 0
@@ -116,12 +116,12 @@ export class CommandQueue {
       this.#inFlightBytes < WINDOW_BYTES &&
       this.#backlogBytes > 0
     ) {
-      const outgoing = this.#backlog.shift()!
-      const { id, isRepeated, bytes } = outgoing
+      const command = this.#backlog.shift()!
+      const { id, isRepeated, bytes } = command
       this.#backlogBytes -= bytes.length + OVERHEAD_BYTES
       // An orphan may still have been in flight, and is then in the backlog twice.
       if (!this.#inFlight.has(id)) this.#inFlightBytes += bytes.length
-      this.#inFlight.set(id, outgoing)
+      this.#inFlight.set(id, command)
       this.#submit([id, isRepeated, bytes]).catch(error => {
         this.settle(id)
         this.#report(error)
