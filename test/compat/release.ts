@@ -29,11 +29,11 @@ export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 const CACHE = join(ROOT, 'node_modules/.cache/tutti-releases')
 
 /** A shallow clone or a source archive has no release. */
-export const hasRelease = (commit: Release): boolean =>
+export const hasRelease = (commit: string = PREVIOUS_RELEASE): boolean =>
   spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: ROOT }).status === 0
 
 /** The directory of the built release. The first call takes several seconds. */
-export function buildRelease(commit: Release): string {
+export function buildRelease(commit: string = PREVIOUS_RELEASE): string {
   const dir = join(CACHE, commit)
   if (existsSync(dir)) return dir
   if (!hasRelease(commit)) throw new Error(`the git history lacks the release ${commit}: run git fetch --unshallow`)
@@ -52,13 +52,13 @@ export function buildRelease(commit: Release): string {
 }
 
 /** The module that a source file of the release has become, such as `src/group/group.js`. */
-export function importModule<Module>(path: string, commit: Release): Promise<Module> {
+export function importModule<Module>(path: string, commit: string = PREVIOUS_RELEASE): Promise<Module> {
   const dir = buildRelease(commit)
   return import(/* @vite-ignore */ pathToFileURL(join(dir, isBundled(dir) ? 'build' : 'dist', path)).href)
 }
 
 /** An entry point of the release: `await importRelease<typeof import('tutti/map')>('tutti/map', V0_2)`. */
-export function importRelease<Module>(entry: string, commit: Release): Promise<Module> {
+export function importRelease<Module>(entry: string, commit: string = PREVIOUS_RELEASE): Promise<Module> {
   const dir = realpathSync(buildRelease(commit))
   return importModule(relative(join(dir, 'dist'), requireIn(dir).resolve(entry)), commit)
 }
