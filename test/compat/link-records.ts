@@ -5,9 +5,8 @@ import { median } from '../../bench/harness/figures.js'
 import { QUIET_CROWDS } from '../../bench/links/crowds.js'
 import { isFeed } from '../../bench/links/scenario.js'
 import { EVERYDAY_SCENARIOS } from '../../bench/links/scenarios.js'
-import type { Release } from './release.js'
 
-/** What the releases reach in the everyday scenarios. They are frozen and the simulator is deterministic, so it is recorded. */
+/** The best figures that any release has reached in the everyday scenarios. */
 
 export const COMPARED = EVERYDAY_SCENARIOS.filter(({ name }) => name.endsWith('/8M'))
 
@@ -21,8 +20,7 @@ export type Score = Partial<Record<Figure, number>>
 export interface Recorded {
   /** Of the scenario's definition. */
   readonly digest: string
-  /** Null for a release that lacks an option of the scenario. */
-  readonly releases: Partial<Record<Release, Score | null>>
+  readonly best: Score
 }
 
 const FILE = new URL('link-records.json', import.meta.url)
@@ -31,11 +29,22 @@ const FIGURE_MAX = 1e6
 
 export const readRecords = (): Record<string, Recorded> => JSON.parse(readFileSync(FILE, 'utf8'))
 
-/** Writes one line for each release, and drops the scenarios that no longer exist. */
+/** Writes one line for each score, and drops the scenarios that no longer exist. */
 export function writeRecords(records: Record<string, Recorded>): void {
   const kept = Object.fromEntries(COMPARED.map(({ name }) => [name, records[name]]))
   const text = JSON.stringify(kept, null, 2).replace(/\{[^{}]*\}/g, score => score.replace(/\s+/g, ' '))
   writeFileSync(FILE, `${text}\n`)
+}
+
+export const isWorse = (figure: Figure, value: number, than: number): boolean =>
+  figure === 'goodput' ? value < than : value > than
+
+/** The better value of each figure. */
+export function bestOf(score: Score, other: Score): Score {
+  const better = (Object.entries(other) as [Figure, number][]).filter(
+    ([figure, value]) => score[figure] === undefined || isWorse(figure, score[figure], value),
+  )
+  return { ...score, ...Object.fromEntries(better) }
 }
 
 export const digestOf = (scenario: LinkScenario): string =>

@@ -1,4 +1,4 @@
-import type { Figure, Recorded, Score } from './link-records.js'
+import { type Figure, isWorse, type Score } from './link-records.js'
 
 /** Judges a scenario against the best release, and against the accepted trades. */
 
@@ -21,22 +21,20 @@ export const LIMITS: Partial<Record<Figure, (best: number) => number>> = {
   excluded: best => best,
 }
 
-export const isWorse = (figure: Figure, value: number, than: number): boolean =>
-  figure === 'goodput' ? value < than : value > than
-
 export const TRADES: readonly Trade[] = [
   {
     scenario: 'frames-policer/8M',
     figure: 'straggler',
     worst: 35,
     reason:
-      'The policer drops most of each frame, and repairs keep to a window that has shrunk as for a congested port. 0.2 ignores loss, and collapses behind a policer at full rate',
+      'The policer drops most of each frame, and repairs keep to a window that has shrunk as for a congested port. The best figure comes from ignoring loss, which collapses behind a policer at full rate',
   },
   {
     scenario: 'bursts-policer/8M',
     figure: 'p99',
     worst: 150,
-    reason: 'New messages keep to a window that the policer has shrunk. 0.2 puts 35 bytes on the wire for each byte',
+    reason:
+      'New messages keep to a window that the policer has shrunk. The best figure comes from putting 35 bytes on the wire for each byte',
   },
   {
     scenario: 'bursts-policer/8M',
@@ -48,12 +46,11 @@ export const TRADES: readonly Trade[] = [
 ]
 
 /** @param trades  those of this scenario */
-export function objectionsTo(score: Score, { releases }: Recorded, trades: readonly Trade[]): string[] {
+export function objectionsTo(score: Score, record: Score, trades: readonly Trade[]): string[] {
   return (Object.keys(LIMITS) as Figure[]).flatMap(figure => {
     const value = score[figure]
     const trade = trades.find(each => each.figure === figure)
-    const reached = Object.values(releases).flatMap(theirs => theirs?.[figure] ?? [])
-    const best = figure === 'goodput' ? Math.max(...reached) : Math.min(...reached)
+    const best = record[figure]!
     const isBehind = value !== undefined && isWorse(figure, value, LIMITS[figure]!(best))
     const facts = `${figure} is ${value}, and the best release has ${best}`
     if (trade === undefined) return isBehind ? `${facts}: fix it, or state the trade in link-trades.ts` : []

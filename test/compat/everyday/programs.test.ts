@@ -1,28 +1,20 @@
 import { loadRelease } from 'tutti/sim'
-import { describe, expect, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { THIS_RELEASE } from '../../../src/sim/release.js'
-import { buildRelease, hasRelease, type Release, ROOT, V0_5, V0_6 } from '../release.js'
+import { buildRelease, ROOT } from '../release.js'
 import { ACCEPTED, type Accepted } from './accepted.js'
 import { Deployment } from './deployment.js'
 import { REAL_PROGRAMS } from './real-programs.js'
-import {
-  COMPARED,
-  type Counts,
-  digestOfPrograms,
-  objectionsTo,
-  type Recorded,
-  readRecords,
-  writeRecords,
-} from './records.js'
+import { bestOf, type Counts, digestOfPrograms, objectionsTo, readRecords, writeRecords } from './records.js'
 import { SIMULATED_PROGRAMS } from './simulated-programs.js'
 
 const PROGRAMS = Object.keys({ ...SIMULATED_PROGRAMS, ...REAL_PROGRAMS })
 const RECORD = 'FULL=1 RECORD_EVERYDAY=1 npm test -- compat/everyday && npm run format'
 
-/** @param commit  Default: the current code */
-async function measure(program: string, commit?: Release): Promise<Counts> {
-  if (program in REAL_PROGRAMS) return REAL_PROGRAMS[program](commit ? buildRelease(commit) : ROOT)
-  const sim = new Deployment(commit ? await loadRelease(buildRelease(commit)) : THIS_RELEASE)
+/** @param release  the directory of its build. Default: the current code */
+async function measure(program: string, release?: string): Promise<Counts> {
+  if (program in REAL_PROGRAMS) return REAL_PROGRAMS[program](release ?? ROOT)
+  const sim = new Deployment(release ? await loadRelease(release) : THIS_RELEASE)
   const warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
   try {
     await SIMULATED_PROGRAMS[program](sim)
@@ -32,16 +24,12 @@ async function measure(program: string, commit?: Release): Promise<Counts> {
   }
 }
 
-async function recordOf(program: string): Promise<Recorded> {
-  const recorded: Recorded = {}
-  for (const commit of COMPARED) recorded[commit] = await measure(program, commit)
-  return recorded
-}
-
 if (process.env.RECORD_EVERYDAY !== undefined)
-  test('the releases are recorded', { tags: 'slow', timeout: 900_000 }, async () => {
-    const programs: Record<string, Recorded> = {}
-    for (const program of PROGRAMS) programs[program] = await recordOf(program)
+  test('the previous release is recorded', { tags: 'slow', timeout: 900_000 }, async () => {
+    const known = process.env.RECORD_EVERYDAY === 'anew' ? {} : readRecords().programs
+    const programs: Record<string, Counts> = {}
+    for (const program of PROGRAMS)
+      programs[program] = bestOf(await measure(program, buildRelease()), known[program] ?? {})
     writeRecords(programs)
     expect(readRecords().programs).toEqual(programs)
   })
@@ -51,22 +39,13 @@ test.each(PROGRAMS)('%s costs at most a quarter more than in the best release', 
   expect(objections, 'fix it, or give the reason in accepted.ts').toEqual([])
 })
 
-describe('the records', () => {
-  test('cover the programs as they are now, and every release since 0.5', () => {
-    const { digest, programs } = readRecords()
-    expect([digest, Object.values(programs).map(Object.keys)], RECORD).toEqual([
-      digestOfPrograms(),
-      PROGRAMS.map(() => COMPARED),
-    ])
-  })
+test('the records cover the programs as they are now', () => {
+  const { digest, programs } = readRecords()
+  expect([digest, Object.keys(programs)], RECORD).toEqual([digestOfPrograms(), PROGRAMS])
+})
 
-  test.runIf(COMPARED.every(commit => hasRelease(commit))).each(Object.keys(SIMULATED_PROGRAMS))(
-    'are what %s costs the releases with this simulator',
-    { tags: 'soak' },
-    async program => {
-      expect(await recordOf(program), RECORD).toEqual(readRecords().programs[program])
-    },
-  )
+test('a record keeps the lower value of each count', () => {
+  expect(bestOf({ a: 1, b: 5, c: 2 }, { a: 3, b: 4, gone: 0 })).toEqual({ a: 1, b: 4, c: 2 })
 })
 
 const PARITY: Accepted = { program: 'feed', count: 'datagrams', most: 1_500, reason: 'Parity' }
@@ -81,6 +60,6 @@ test.each([
   [{ datagrams: 1_500 }, [{ ...PARITY, program: 'games' }], 1],
   [{ warnings: 1 }, [PARITY], 1],
 ])('%j with the accepted costs %j meets %i objections', (counts, accepted, objections) => {
-  const recorded = { [V0_5]: { datagrams: 1_000, warnings: 2 }, [V0_6]: { datagrams: 2_000, warnings: 0 } }
+  const recorded = { datagrams: 1_000, warnings: 0 }
   expect(objectionsTo('feed', counts, recorded, accepted)).toHaveLength(objections)
 })

@@ -1,7 +1,7 @@
 import { LINK_SCENARIOS, simulateLinks } from 'tutti/bench'
 import { describe, expect, test } from 'vitest'
-import { COMPARED, type Figure, measure, readRecords, type Score } from '../../compat/link-records.js'
-import { isWorse, LIMITS, objectionsTo, TRADES } from '../../compat/link-trades.js'
+import { COMPARED, type Figure, isWorse, measure, readRecords, type Score } from '../../compat/link-records.js'
+import { LIMITS, objectionsTo, TRADES } from '../../compat/link-trades.js'
 import { byTier, EVERY_CASE } from '../../tier.js'
 
 /** The worst figures that are accepted, whatever the releases reach. Every match counts. */
@@ -41,7 +41,7 @@ test.each(COMPARED.filter(({ name }) => CHOSEN.test(name) && (EVERY_CASE || !COS
     const { name } = scenario
     const score = await measure(scenario)
     const trades = TRADES.filter(trade => trade.scenario === name)
-    expect([...missedTargets(name, score), ...objectionsTo(score, readRecords()[name], trades)]).toEqual([])
+    expect([...missedTargets(name, score), ...objectionsTo(score, readRecords()[name].best, trades)]).toEqual([])
   },
 )
 
@@ -70,7 +70,7 @@ test('every target has a scenario, and every trade has a scenario, a figure and 
 })
 
 describe('the comparison with the releases', () => {
-  const releases = { ebd9a3f: null, eedddce: { goodput: 90, p99: 100 }, '9a62310': { goodput: 30, p99: 2 } }
+  const best = { goodput: 90, p99: 2 }
   const TRADE = [{ scenario: 'one/8M', figure: 'p99', worst: 1_000, reason: 'It spares the port.' }]
 
   test.each([
@@ -80,8 +80,6 @@ describe('the comparison with the releases', () => {
     [{ goodput: 71, p99: 1_001 }, TRADE, [/goodput.*fix it/, /accepts only 1000/]],
     [{ goodput: 90, p99: 8 }, TRADE, [/remove the trade/]],
   ])('judges %j with the trade %j', (score, trades, objections) => {
-    expect(objectionsTo(score, { digest: '', releases }, trades)).toEqual(
-      objections.map(pattern => expect.stringMatching(pattern)),
-    )
+    expect(objectionsTo(score, best, trades)).toEqual(objections.map(pattern => expect.stringMatching(pattern)))
   })
 })
