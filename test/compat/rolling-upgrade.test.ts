@@ -1,16 +1,16 @@
 // @module-tag slow
 
-import { type ChildProcess, fork } from 'node:child_process'
+import { type ChildProcess, fork, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import type { JoinOptions } from 'tutti'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { SOAK } from '../tier.js'
 import { loopback, temporaryDirectory, until } from './loopback.js'
-import { buildRelease, hasRelease, PREVIOUS_RELEASE, RELEASES, RELEASES_WITH_SERVERS, ROOT, V0_1 } from './release.js'
+import { buildRelease, hasRelease, PREVIOUS_RELEASE, ROOT } from './release.js'
 
 const NAMES = ['a', 'b', 'c']
 const ROUNDS_PER_STAGE = 5
 
-/** A server has sent the message `id`, set the key `id`, counted under a lock, and claimed the run-once key `number`. */
+/** A worker has sent the message `id`, set the key `id`, counted under a lock, and claimed the run-once key `number`. */
 interface Round {
   readonly id: string
   readonly number: number
@@ -18,6 +18,8 @@ interface Round {
   readonly count: number
   readonly token: bigint
   readonly hasWon: boolean
+  /** The incarnations of the voters in its view. */
+  readonly voters: readonly string[]
 }
 
 interface Report {
@@ -27,7 +29,7 @@ interface Report {
   readonly end?: { readonly entries: Map<string, unknown>; readonly lineage: string }
 }
 
-class Server {
+class Worker {
   readonly messages: [index: number, id: string][] = []
   readonly rounds: Round[] = []
   end: Report['end']
@@ -36,7 +38,7 @@ class Server {
   #stderr = ''
 
   constructor(build: string, options: JoinOptions) {
-    this.#child = fork(new URL('./upgrade-server.mjs', import.meta.url), [JSON.stringify(options)], {
+    this.#child = fork(new URL('./upgrade-worker.mjs', import.meta.url), [JSON.stringify(options)], {
       cwd: build,
       execArgv: [],
       serialization: 'advanced',
@@ -78,37 +80,45 @@ class Server {
     return until(() => {
       expect(this.#child.exitCode || this.#child.signalCode, 'exit status').toBeNull()
       return condition()
-    }).catch(cause => Promise.reject(new Error(`a server has failed or stalled:\n${this.#stderr}`, { cause })))
+    }).catch(cause => Promise.reject(new Error(`a worker has failed or stalled:\n${this.#stderr}`, { cause })))
   }
 }
 
-describe.each(SOAK ? RELEASES : [V0_1, PREVIOUS_RELEASE])('a rolling upgrade from %s (git history)', release => {
-  const hasServers = RELEASES_WITH_SERVERS.includes(release)
-  const modes = ['without logs', 'with logs', ...(hasServers ? ['with servers and logs'] : [])]
+/** Three workers, and all their earlier processes. */
+class Workers {
+  readonly running: Worker[]
+  readonly #all: Worker[] = []
+  readonly #optionsOf: (name: string) => JoinOptions
 
-  test.runIf(hasRelease(release)).each(modes)('loses nothing %s', async mode => {
-    const logs = mode === 'without logs' ? undefined : temporaryDirectory()
-    const options = { ...loopback(), ...(mode.includes('servers') ? { servers: NAMES.length } : { expect: 2 }) }
-    const start = (build: string, name: string) =>
-      new Server(build, { ...options, name, log: logs ? { dir: `${logs}/${name}` } : undefined })
+  constructor(build: string, optionsOf: (name: string) => JoinOptions) {
+    this.#optionsOf = optionsOf
+    this.running = NAMES.map(name => this.#start(build, name))
+  }
 
-    const old = NAMES.map(name => start(buildRelease(release), name))
-    const running = [...old]
-    await Promise.all(running.map(server => server.work()))
+  work(): Promise<unknown> {
+    return Promise.all(this.running.map(worker => worker.work()))
+  }
+
+  /** Restarts one after the other with that build. */
+  async roll(build: string): Promise<void> {
     for (const [i, name] of NAMES.entries()) {
-      await running[i].leave()
-      running[i] = start(ROOT, name)
-      await Promise.all(running.map(server => server.work()))
+      await this.running[i].leave()
+      this.running[i] = this.#start(build, name)
+      await this.work()
     }
-    await Promise.all(running.map(server => server.rest()))
+  }
+
+  /** Ends the work, and checks all that has happened. */
+  async expectNoLoss(): Promise<void> {
+    const [running, workers] = [this.running, this.#all]
+    await Promise.all(running.map(worker => worker.rest()))
     // With `servers`, the last one to leave has no quorum for a read.
-    await Promise.all(running.map(server => server.read()))
-    for (const server of running) await server.leave()
+    await Promise.all(running.map(worker => worker.read()))
+    for (const worker of running) await worker.leave()
 
-    const servers = [...old, ...running]
-    expect(new Set(servers.map(({ end }) => end!.lineage)).size, 'lineages').toBe(1)
+    expect(new Set(workers.map(({ end }) => end!.lineage)).size, 'lineages').toBe(1)
 
-    const rounds = servers.flatMap(server => server.rounds).sort((x, y) => x.count - y.count)
+    const rounds = workers.flatMap(worker => worker.rounds).sort((x, y) => x.count - y.count)
     expect(
       rounds.map(({ count }) => count),
       'counts under the lock',
@@ -121,12 +131,87 @@ describe.each(SOAK ? RELEASES : [V0_1, PREVIOUS_RELEASE])('a rolling upgrade fro
     const entries = new Map(rounds.map(({ id, value }) => [id, value])).set('counter', rounds.length)
     for (const { end } of running) expect(end!.entries).toStrictEqual(entries)
 
-    const sequence = [...new Map(servers.flatMap(({ messages }) => messages))].sort(([x], [y]) => x - y)
+    const sequence = [...new Map(workers.flatMap(({ messages }) => messages))].sort(([x], [y]) => x - y)
     expect(sequence.map(([, id]) => id).sort()).toEqual(rounds.map(({ id }) => id).sort())
-    for (const server of servers) {
-      const first = logs ? 0 : sequence.findIndex(([index]) => index === server.messages[0][0])
-      const end = running.includes(server) ? sequence.length : first + server.messages.length
-      expect(server.messages).toEqual(sequence.slice(first, end))
+    const hasLogs = this.#optionsOf(NAMES[0]).log !== undefined
+    for (const worker of workers) {
+      const first = hasLogs ? 0 : sequence.findIndex(([index]) => index === worker.messages[0][0])
+      const end = running.includes(worker) ? sequence.length : first + worker.messages.length
+      expect(worker.messages).toEqual(sequence.slice(first, end))
     }
+  }
+
+  #start(build: string, name: string): Worker {
+    const worker = new Worker(build, { ...this.#optionsOf(name), name })
+    this.#all.push(worker)
+    return worker
+  }
+}
+
+/** Starts `tutti serve`. Returns a function that stops it. */
+function serve(build: string, flags: Record<string, unknown>): () => Promise<void> {
+  const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, `${value}`])
+  const child = spawn(process.execPath, [`${build}/dist/src/cli/main.js`, 'serve', 'rolling-upgrade', ...args])
+  onTestFinished(() => void child.kill('SIGKILL'))
+  const closed = once(child, 'close')
+  let output = ''
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', text => {
+      output += text
+    })
+  return async () => {
+    child.kill('SIGTERM')
+    expect(await closed, output).toEqual([0, null])
+  }
+}
+
+describe.runIf(hasRelease())(`a rolling upgrade from ${PREVIOUS_RELEASE} and back (git history)`, () => {
+  test.each([
+    ['in the default form', { expect: 2 }, false],
+    ['with servers', { servers: NAMES.length }, false],
+    ['with logs', { expect: 2 }, true],
+    ['with servers and logs', { servers: NAMES.length }, true],
+  ])('loses nothing %s', async (_, size, hasLogs) => {
+    const [network, dir] = [loopback(), temporaryDirectory()]
+    const workers = new Workers(buildRelease(), name => ({
+      ...network,
+      ...size,
+      log: hasLogs ? { dir: `${dir}/${name}` } : undefined,
+    }))
+    await workers.work()
+    for (const build of [ROOT, buildRelease()]) await workers.roll(build)
+    await workers.expectNoLoss()
+  })
+
+  test('loses nothing with tutti serve and its clients', async () => {
+    const [network, dir] = [loopback(), temporaryDirectory()]
+    const flags = { interface: network.interface, port: network.port, 'failure-timeout-ms': network.failureTimeoutMs }
+    const names = ['x', 'y', 'z']
+    let starts = 0
+    const start = (build: string, name: string) => {
+      starts++
+      return serve(build, { ...flags, name, log: `${dir}/${name}` })
+    }
+    const stops = names.map(name => start(buildRelease(), name))
+    const clients = new Workers(buildRelease(), () => ({ ...network, voter: false }))
+    const voters = new Set<string>()
+    async function workUntilAllVote(): Promise<void> {
+      while (voters.size < starts) {
+        await clients.work()
+        for (const voter of clients.running[0].rounds.at(-1)!.voters) voters.add(voter)
+      }
+    }
+
+    await workUntilAllVote()
+    // The servers go first in both directions, so the clients of each build meet the servers of the other one.
+    for (const build of [ROOT, buildRelease()]) {
+      for (const [i, name] of names.entries()) {
+        await stops[i]()
+        stops[i] = start(build, name)
+        await workUntilAllVote()
+      }
+      await clients.roll(build)
+    }
+    await clients.expectNoLoss()
   })
 })
