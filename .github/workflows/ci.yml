@@ -24,7 +24,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The compatibility tests build earlier releases.
+          # The compatibility tests build the previous release.
           fetch-depth: 0
       # The checkout belongs to the runner's user.
       - run: git config --global --add safe.directory '*'
@@ -45,7 +45,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The compatibility tests build an earlier release.
+          # The compatibility tests build the previous release.
           fetch-depth: 0
       - uses: actions/setup-node@v4
         with:

@@ -19,7 +19,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The compatibility tests build earlier releases.
+          # The compatibility tests build the previous release.
           fetch-depth: 0
       # The checkout belongs to the runner's user.
       - run: git config --global --add safe.directory '*'
@@ -27,5 +27,5 @@ jobs:
       # The tests of the benchmark scripts compare tutti with etcd.
       - run: apt-get install -y -qq --no-install-recommends etcd-server
       - run: npm ci
-      - run: node test/compat/build-releases.mjs
+      - run: node test/compat/build-release.mjs
       - run: npm run soak -- tests

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { type Group, join as joinGroup } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { buildRelease, hasRelease, V0_3, V0_6 } from '../compat/release.js'
+import { buildRelease, hasRelease } from '../compat/release.js'
 import { ownGroup } from './pipe-process.js'
 import { runHere } from './run-here.js'
 
@@ -268,8 +268,8 @@ describe('with several processes', { tags: 'slow' }, () => {
     await alice.says('can exit only when its disk answers')
   })
 
-  test.runIf(hasRelease(V0_6))('senders and receivers of 0.6 work beside current ones', async () => {
-    const main = join(buildRelease(V0_6), 'dist/src/cli/main.js')
+  test.runIf(hasRelease())('senders and receivers of the previous release work beside current ones', async () => {
+    const main = join(buildRelease(), 'dist/src/cli/main.js')
     const [a, b] = [fileOf('a', 600_000), fileOf('b', 600_000)]
     mkdirSync(join(dir, 'bob'))
     writeFileSync(join(dir, 'bob', 'a'), a)
@@ -336,22 +336,25 @@ describe('with several processes', { tags: 'slow' }, () => {
     expect([filesIn('dave'), contentOf('dave', 'a.iso').equals(content)]).toEqual([['a.iso', 'last'], true])
   })
 
-  test.runIf(hasRelease(V0_3))('an excluded sender sends again, in a group that release 0.3 has founded', async () => {
-    const content = fileOf('a.iso', 1_500_000)
-    const main = join(buildRelease(V0_3), 'dist/src/cli/main.js')
-    await new Tutti('receive', ['old', '--name', 'old'], [], main).says('waits for files')
-    const bob = receive('bob', '--count', '1')
-    const alice = send('a.iso', '--receivers', '2', ...STEADILY)
-    await begun(bob, 'bob')
-    await alice.stall(() => bob.says('is not stored'))
-    expect([await alice.code, await bob.code], alice.stderr + bob.stderr).toEqual([0, 0])
-    expect(['old', 'bob'].filter(name => !contentOf(name, 'a.iso').equals(content))).toEqual([])
+  test.runIf(hasRelease())(
+    'an excluded sender sends again, in a group that the previous release has founded',
+    async () => {
+      const content = fileOf('a.iso', 1_500_000)
+      const main = join(buildRelease(), 'dist/src/cli/main.js')
+      await new Tutti('receive', ['old', '--name', 'old'], [], main).says('waits for files')
+      const bob = receive('bob', '--count', '1')
+      const alice = send('a.iso', '--receivers', '2', ...STEADILY)
+      await begun(bob, 'bob')
+      await alice.stall(() => bob.says('is not stored'))
+      expect([await alice.code, await bob.code], alice.stderr + bob.stderr).toEqual([0, 0])
+      expect(['old', 'bob'].filter(name => !contentOf(name, 'a.iso').equals(content))).toEqual([])
 
-    fileOf('b.iso', 1_000)
-    const carol = receive('carol', '--count', '1')
-    const old = new Tutti('send', ['b.iso', '--receivers', '2'], [], main)
-    expect([await old.code, await carol.code]).toEqual([0, 0])
-  })
+      fileOf('b.iso', 1_000)
+      const carol = receive('carol', '--count', '1')
+      const old = new Tutti('send', ['b.iso', '--receivers', '2'], [], main)
+      expect([await old.code, await carol.code]).toEqual([0, 0])
+    },
+  )
 
   test('a program sends to the command, but cannot write outside its directory', async () => {
     receive('bob')

@@ -3,12 +3,12 @@
 import { type Group, openGroup } from 'tutti'
 import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { hasRelease, importRelease, RELEASES } from './release.js'
+import { hasRelease, importRelease, PREVIOUS_RELEASE } from './release.js'
 
-test.runIf(RELEASES.every(hasRelease)).each(RELEASES)(
-  'members of %s exclude one whose disk hangs, and admit it again',
-  async commit => {
-    const release = await importRelease<typeof import('tutti')>('tutti', commit)
+test.runIf(hasRelease())(
+  `members of ${PREVIOUS_RELEASE} exclude one whose disk hangs, and admit it again`,
+  async () => {
+    const release = await importRelease<typeof import('tutti')>('tutti')
     const sim = new Simulation({ seed: 1 })
     const groups: Group[] = []
     for (const name of ['a', 'b', 'c']) {

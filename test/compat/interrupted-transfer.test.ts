@@ -4,13 +4,13 @@ import { openGroup } from 'tutti'
 import { loadRelease } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { SMALL_NETWORK, World } from '../setup/world.js'
-import { buildRelease, hasRelease, V0_3 } from './release.js'
+import { buildRelease, hasRelease, PREVIOUS_RELEASE } from './release.js'
 
-/** c is excluded again while its request for the log waits behind a large message. @param old  runs 0.3 */
+/** c is excluded again while its request for the log waits behind a large message. @param old  runs the previous release */
 async function expectWholeLog(old?: string): Promise<void> {
   const world = new World(SMALL_NETWORK, { log: { dir: 'log' } })
   for (const name of 'abc')
-    await world.add(name, {}, name === old ? (await loadRelease(buildRelease(V0_3))).openGroup : openGroup)
+    await world.add(name, {}, name === old ? (await loadRelease(buildRelease())).openGroup : openGroup)
   const { a, c } = world.groups
   const untilViewOf = (size: number) => world.runUntil(() => a.view.members.length === size, 20_000)
   world.partition(['c'])
@@ -37,7 +37,7 @@ async function expectWholeLog(old?: string): Promise<void> {
 
 test('a request for the log does not outlive its incarnation', () => expectWholeLog())
 
-test.runIf(hasRelease(V0_3)).each([
+test.runIf(hasRelease()).each([
   ['provider', 'a'],
   ['joiner', 'c'],
-])('the log is sent only once with a %s of 0.3', (_, name) => expectWholeLog(name))
+])(`the log is sent only once with a %s of ${PREVIOUS_RELEASE}`, (_, name) => expectWholeLog(name))

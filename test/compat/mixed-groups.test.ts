@@ -5,9 +5,9 @@ import { loadRelease, Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { EVERY_CASE, SOAK } from '../tier.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
-import { buildRelease, hasRelease, importRelease, PREVIOUS_RELEASE, V0_2 } from './release.js'
+import { buildRelease, hasRelease, PREVIOUS_RELEASE } from './release.js'
 
-allowWarnings(...FAULT_WARNINGS, 'TUTTI_OUTDATED')
+allowWarnings(...FAULT_WARNINGS)
 
 const NAMES = ['a', 'b', 'c', 'd']
 const NETWORK = { loss: 0.03, duplicate: 0.01, reorder: 0.02 }
@@ -17,8 +17,6 @@ const BURST = 50
 const SIZES = [20, 20, 300, 1_000, 1_000, 3_000, 20_000]
 const LIMITS = { windowBytesMax: 131_072 }
 const SEEDS = Array.from({ length: SOAK ? 20 : 1 }, (_, i) => i + 1)
-/** A member of 0.2 switches most features off. */
-const COMMITS = SOAK ? ([PREVIOUS_RELEASE, V0_2] as const) : [PREVIOUS_RELEASE]
 
 /** The members that run the release. The first member coordinates, orders and, in a Byzantine group, is the primary. */
 const MIXES = EVERY_CASE ? ['a', 'ac', 'bcd'] : ['a', 'bcd']
@@ -68,10 +66,10 @@ class Member {
   }
 }
 
-describe.runIf(COMMITS.every(hasRelease)).each(COMMITS)('members of %s beside current ones (git history)', commit => {
+describe.runIf(hasRelease())(`members of ${PREVIOUS_RELEASE} beside current ones (git history)`, () => {
   describe.each(Object.keys(MODES))('deliver everything in order under load and loss: %s', mode => {
     test.each(SEEDS.flatMap(seed => MIXES.map(old => [old, seed] as const)))('old: %s, seed %i', async (old, seed) => {
-      const release = await loadRelease(buildRelease(commit))
+      const release = await loadRelease(buildRelease())
       const sim = new Simulation({ seed })
       const joining: Promise<Member>[] = []
       for (const name of NAMES) {
@@ -101,59 +99,4 @@ describe.runIf(COMMITS.every(hasRelease)).each(COMMITS)('members of %s beside cu
       }
     })
   })
-})
-
-describe.runIf(hasRelease(V0_2))('a member of 0.2 beside current ones (git history)', () => {
-  test.each(['fifo', 'causal', 'total', 'tell'] as const)(
-    'alternating channels share packets only in views without an old member: %s',
-    async way => {
-      const release = await importRelease<typeof import('tutti')>('tutti', V0_2)
-      const sim = new Simulation({ seed: 1 })
-      const topics = ['x', 'y', 'z']
-      const texts = Array.from({ length: 300 }, (_, i) => `${topics[i % topics.length]} ${i}`)
-      const inboxes = new Map<Group, string[]>()
-      const start = async (name: string, open: typeof openGroup): Promise<Group> => {
-        const group = await sim.until(sim.start('mixed', { name }, open))
-        const inbox: string[] = []
-        for (const topic of topics)
-          for (const event of ['message', 'told'] as const)
-            group.channel(topic).on(event, (message: { text(): string }) => inbox.push(`${topic}: ${message.text()}`))
-        inboxes.set(group, inbox)
-        await sim.run(3_000)
-        return group
-      }
-      /** Returns the number of packets that it took. */
-      const feed = async (from: Group, to: Group): Promise<number> => {
-        const inbox = inboxes.get(to)!
-        inbox.length = 0
-        const before = from.stats().packetsOut
-        for (const text of texts) {
-          const channel = from.channel(text[0])
-          void (way === 'tell' ? channel.tell(to.self.name, text) : channel.send(text, { order: way }))
-        }
-        await sim.runUntil(() => inbox.length === texts.length)
-        for (const topic of topics) {
-          const expected = texts.filter(text => text[0] === topic).map(text => `${topic}: ${text}`)
-          expect(inbox.filter(line => line[0] === topic)).toEqual(expected)
-        }
-        expect(to.stats().dropped.malformed ?? 0).toBe(0)
-        const packets = from.stats().packetsOut - before
-        await sim.run(1_000)
-        return packets
-      }
-
-      const [a, b] = [await start('a', openGroup), await start('b', openGroup)]
-      expect(await feed(a, b)).toBeLessThan(texts.length / 10)
-      const old = await start('old', release.openGroup)
-      for (const [from, to] of [
-        [a, old],
-        [old, a],
-        [a, b],
-      ])
-        expect(await feed(from, to)).toBeGreaterThanOrEqual(texts.length)
-      await sim.until(old.leave())
-      await sim.run(3_000)
-      expect(await feed(a, b)).toBeLessThan(texts.length / 10)
-    },
-  )
 })

@@ -1,12 +1,12 @@
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { inspect } from 'node:util'
 import * as core from 'tutti'
 import * as lock from 'tutti/lock'
 import * as map from 'tutti/map'
 import * as runOnce from 'tutti/run-once'
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { CONVERSATIONS, type Library } from './conversations.js'
-import { hasRelease, importRelease, RELEASES, type Release, ROOT, V0_1, V0_2 } from './release.js'
+import { hasRelease, importRelease, PREVIOUS_RELEASE, ROOT } from './release.js'
 import { isPacked, type Payload, Wiretap } from './wiretap.js'
 
 interface Vector extends Payload {
@@ -50,54 +50,29 @@ function shapeOf({ channel, hex, means }: Vector): string {
     .replace(/(, \[ #, '…' \])+/g, '')}`
 }
 
-/** The search for a state is pinned once. Of the built-in states, the changes and snapshots are. */
-function isSubjectOf(conversation: string, { channel, means }: Vector): boolean {
-  if (channel !== 'tutti:replicas' || conversation === 'replicas') return true
-  return conversation !== 'logs' && /^\[ '(change|part)'/.test(means)
+/** Of the messages about states, only changes are pinned: the others depend on which member holds a state when. */
+function isPinned({ channel, hex }: Payload): boolean {
+  return channel !== 'tutti:replicas' || core.unpack<unknown[]>(bytesOf(hex))[0] === 'change'
 }
 
-/** Later releases find a state in the directory instead of searching, and hand built-in states over earlier. */
-function appliesTo(commit: Release, { channel, hex }: Payload): boolean {
-  if (commit === V0_1 || !isPacked(channel)) return true
-  const [kind] = core.unpack<unknown[]>(bytesOf(hex))
-  // Since 0.3, a joiner asks for the log with 'since'.
-  return channel === 'tutti:replicas' ? kind === 'change' : commit === V0_2 || kind !== 'after'
-}
+/** The vectors are those of 0.1, which asked for the log with 'after'. */
+const isStillSent = (vector: Vector): boolean => isPinned(vector) && !vector.means.startsWith("[ 'after'")
 
-/** Joins the parts of each snapshot, because a sender may split it anywhere. */
-function withWholeSnapshots(payloads: readonly Payload[], { pack, unpack }: Library): Payload[] {
-  const parts: Uint8Array[] = []
-  return payloads.flatMap(payload => {
-    const fields = payload.channel === 'tutti:replicas' ? unpack<unknown[]>(bytesOf(payload.hex)) : []
-    if (fields[0] !== 'part') return payload
-    if (fields[3] instanceof Uint8Array) {
-      parts.push(fields[3])
-      return []
-    }
-    const whole = pack(fields.with(3, new Uint8Array(Buffer.concat(parts.splice(0)))))
-    return [{ ...payload, hex: Buffer.from(whole).toString('hex') }, payload]
-  })
-}
-
-async function libraryOf(commit: Release): Promise<Library> {
+async function loadLibrary(): Promise<Library> {
   const entries = ['tutti', 'tutti/lock', 'tutti/map', 'tutti/run-once']
-  return Object.assign({}, ...(await Promise.all(entries.map(entry => importRelease(entry, commit)))))
+  return Object.assign({}, ...(await Promise.all(entries.map(entry => importRelease(entry)))))
 }
 
-/** By shape: what a member that runs `tutti` sends to one of the release, first as founder and then as joiner. */
-async function sentBy(tutti: Library, commit: Release, conversation: string): Promise<Map<string, Vector>> {
-  const release = await libraryOf(commit)
-  const speaker = { name: 'speaker', tutti }
+/** By shape: what a current member sends to one of the release, first as founder and then as joiner. */
+async function sentIn(conversation: string): Promise<Map<string, Vector>> {
+  const release = await loadLibrary()
+  const speaker = { name: 'speaker', tutti: current }
   const listener = { name: 'listener', tutti: release }
-  const tap = new Wiretap(commit, release)
+  const tap = new Wiretap(release)
   await tap.listen(speaker.name)
   await CONVERSATIONS[conversation](speaker, listener, tap)
   await CONVERSATIONS[conversation](listener, speaker, tap)
-  const payloads = tap.payloads.filter(payload => appliesTo(commit, payload))
-  const sent = withWholeSnapshots(payloads, release).map(each => ({
-    ...each,
-    means: print(fieldsOf(each, release)),
-  }))
+  const sent = tap.payloads.filter(isPinned).map(each => ({ ...each, means: print(fieldsOf(each, release)) }))
   return new Map(sent.map(vector => [shapeOf(vector), vector]))
 }
 
@@ -116,19 +91,14 @@ test('the packed vectors decode to their meaning, and encode to their bytes', ()
   }
 })
 
-describe.each(RELEASES)('with a member of %s (git history)', { tags: 'slow' }, commit => {
-  const eachConversation = test.runIf(hasRelease(commit)).each(Object.keys(CONVERSATIONS))
-
-  eachConversation('a member sends and understands the payloads of %s', async conversation => {
-    if (process.env.RECORD_PAYLOADS === '1' && commit === V0_1) {
-      const recorded = await sentBy(await libraryOf(commit), commit, conversation)
-      vectors[conversation] = [...recorded.values()].filter(vector => isSubjectOf(conversation, vector))
-      return writeFileSync(FILE, `${JSON.stringify(vectors, null, 2)}\n`)
-    }
-    const sent = await sentBy(current, commit, conversation)
-    const expected = vectors[conversation].filter(vector => appliesTo(commit, vector))
+test.runIf(hasRelease()).each(Object.keys(CONVERSATIONS))(
+  `a member sends and understands the payloads of %s, beside one of ${PREVIOUS_RELEASE} (git history)`,
+  { tags: 'slow' },
+  async conversation => {
+    const sent = await sentIn(conversation)
+    const expected = vectors[conversation].filter(isStillSent)
     expect(expected).not.toEqual([])
     const missing = expected.map(shapeOf).filter(shape => !sent.has(shape))
     expect(missing, `sent:\n${[...sent.keys()].join('\n')}\nmissing`).toEqual([])
-  })
-})
+  },
+)

@@ -1,11 +1,9 @@
 import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
-import { loadRelease } from '../../src/sim/release.js'
 import { fromHex } from '../../src/wire/bytes.js'
 import { hash32 } from '../../src/wire/checksum.js'
 import { encodeControl } from '../../src/wire/control-codec.js'
-import { buildRelease, hasRelease, V0_4 } from '../compat/release.js'
 import { World } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
 
@@ -102,15 +100,6 @@ test('an outsider cannot divert a member that answers at its endpoint', async ()
   }
   expect(world.lastView('a').agreed).toBe(agreed)
   expect(world.groups.a.stats().dropped).toEqual(dropped)
-})
-
-test.runIf(hasRelease(V0_4))('beside a member of 0.4, one that moves rejoins', { tags: 'slow' }, async () => {
-  const world = await started('ab')
-  await world.add('c', {}, (await loadRelease(buildRelease(V0_4))).openGroup)
-  world.move('b')
-  await world.runUntil(() => world.logs.b.includes('excluded'), 100)
-  await world.untilOne(...'abc')
-  expect(world.check()).toEqual([])
 })
 
 test('with peers, a member that has moved learns of its exclusion without reaching the coordinator', {

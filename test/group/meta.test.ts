@@ -1,15 +1,13 @@
 import { once } from 'node:events'
 import type { Group, JoinOptions } from 'tutti'
 import { Simulation } from 'tutti/sim'
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { nextView } from '../../src/protocol/membership/agreement/next-view.js'
 import { checkOptions } from '../../src/runtime/options.js'
-import { loadRelease } from '../../src/sim/release.js'
-import { FEATURES, PRESENCE } from '../../src/wire/features.js'
+import { FEATURES } from '../../src/wire/features.js'
 import { decodeMeta } from '../../src/wire/meta.js'
 import type { Profile } from '../../src/wire/profile.js'
 import type { Peer } from '../../src/wire/view-codec.js'
-import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
 import { peerOf, viewOf } from '../protocol/membership/views.js'
 import { newWorld } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
@@ -118,10 +116,6 @@ test('a view admits only the joiners whose metadata it has room for', () => {
   expect(members.slice(255).map(({ name }) => name)).toEqual(['x', 'z'])
 })
 
-test('a view has no metadata if one of its members would drop it', () => {
-  expect(membersAfter(1, [{ features: FEATURES & ~PRESENCE }]).map(({ meta }) => meta)).toEqual([undefined, undefined])
-})
-
 test('a survey reports metadata', async () => {
   const sim = new Simulation()
   await sim.join('api', { name: 'a', meta: sized(512) })
@@ -137,49 +131,4 @@ test('a Byzantine group refuses metadata', () => {
 
 test.each(['[1]', '{', '{"a":1e20}', '{"a": 1}', JSON.stringify(sized(513))])('malformed metadata: %#', text => {
   expect(decodeMeta(text)).toBeUndefined()
-})
-
-describe.runIf(hasRelease(V0_2))('with a member of 0.2', { tags: 'slow' }, () => {
-  async function world() {
-    const { openGroup } = await loadRelease(buildRelease(V0_2))
-    const sim = newWorld()
-    return { sim, joinOld: () => sim.until(sim.launch('old', 'api', { name: 'old' }, openGroup)) }
-  }
-
-  test('join names the member to upgrade, and succeeds once that one has left', async () => {
-    const { sim, joinOld } = await world()
-    await sim.join('api', { name: 'a' })
-    const old = await joinOld()
-    const join = () => sim.join('api', { name: 'b', meta: { port: 1 } })
-    await expect(join()).rejects.toMatchObject({
-      code: 'ERR_TUTTI_VERSION',
-      message: expect.stringContaining('old runs tutti 0.2.0'),
-    })
-    await sim.run(1_000)
-    await sim.until(old.leave())
-    expect(metasAt(await join())).toEqual({ a: undefined, b: { port: 1 } })
-  })
-
-  test('a group with metadata refuses it', async () => {
-    const { sim, joinOld } = await world()
-    await sim.join('api', { name: 'a', meta: { port: 1 } })
-    await expect(joinOld()).rejects.toThrow('the group uses `meta`')
-  })
-
-  test('a merge hides the metadata with a warning, until that member has left', async () => {
-    const { sim, joinOld } = await world()
-    const warnings: string[] = []
-    const logger = { info() {}, warn: (_: object, text: string) => warnings.push(text) } as never
-    const a = await sim.join('api', { name: 'a', meta: { port: 1 }, logger })
-    const b = await sim.join('api', { name: 'b' })
-    sim.partition(['old'])
-    const old = await joinOld()
-    sim.heal()
-    await sim.run(8_000)
-    expect(metasAt(a)).toEqual({ a: undefined, b: undefined, old: undefined })
-    expect(warnings).toEqual([expect.stringContaining('old runs tutti 0.2.0')])
-    await sim.until(old.leave())
-    await sim.run(1_000)
-    expect(metasAt(b)).toEqual({ a: { port: 1 }, b: undefined })
-  })
 })

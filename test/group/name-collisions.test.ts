@@ -5,7 +5,6 @@ import { describe, expect, test } from 'vitest'
 import { Observer } from '../../src/group/observer.js'
 import { channelTag, RESERVED_CHANNELS } from '../../src/wire/channel-tags.js'
 import { groupTagFor, nameCheckFor, withNameCheck } from '../../src/wire/group-name.js'
-import { hasRelease, importRelease, V0_7 } from '../compat/release.js'
 import { allowWarnings, warningsOf } from '../warnings/warnings.js'
 
 const [FIRST, SECOND] = ['tenant-9822', 'tenant-97022']
@@ -82,13 +81,6 @@ describe('two groups whose names have the same tag', () => {
       })
     await sim.run(500)
     expect(answered).toEqual([FIRST])
-  })
-
-  test.runIf(hasRelease(V0_7))('become one in the simulator too, if they run 0.7', { tags: 'slow' }, async () => {
-    const { openGroup } = await importRelease<typeof import('tutti')>('tutti', V0_7)
-    const sim = new Simulation({ seed: 1 })
-    await sim.until(sim.launch('a', FIRST, { name: 'a' }, openGroup))
-    expect(namesIn(await sim.until(sim.launch('x', SECOND, { name: 'x' }, openGroup)))).toBe('ax')
   })
 })
 

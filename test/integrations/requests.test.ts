@@ -3,7 +3,6 @@ import { type Group, type JoinOptions, openGroup } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { leader } from 'tutti/leader'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { hasRelease, importRelease, V0_7 } from '../compat/release.js'
 import { ByzantineWorld } from '../setup/byzantine-world.js'
 import { World } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
@@ -354,16 +353,5 @@ describe('the rest of the group', () => {
     await sim.runUntil(() => groups[0].view.members.length === 3)
     expect(await all([new TopicBus(groups[0]).request('x')])).toEqual(['x'])
     expect(sim.warnings).toEqual([])
-  })
-
-  test.runIf(hasRelease(V0_7))('is not disturbed if it runs 0.7', { tags: 'slow' }, async () => {
-    const { openGroup } = await importRelease<typeof import('tutti')>('tutti', V0_7)
-    await sim.add('old', {}, openGroup)
-    const [a, b] = await Promise.all([...'ab'].map(async name => new TopicBus(await sim.member(name))))
-    const dropped = sim.groups.old.stats().dropped
-    b.respond('x', () => 'b')
-    expect(await all([a.request('x')])).toEqual(['b'])
-    await sim.run(5_000)
-    expect([sim.groups.old.stats().dropped, sim.logs.old, sim.warnings]).toEqual([dropped, [], []])
   })
 })

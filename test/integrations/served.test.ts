@@ -6,10 +6,7 @@ import { TuttiStore } from 'tutti/rate-limit'
 import { createAdapter } from 'tutti/socket.io'
 import { describe, expect, test } from 'vitest'
 import { adapterFactoryOf } from '../../src/services/machines/adapters.js'
-import { loadRelease } from '../../src/sim/release.js'
-import { buildRelease, hasRelease, V0_5 } from '../compat/release.js'
-import { SERVER, ServedWorld, WITNESS } from '../setup/served-world.js'
-import { allowWarnings } from '../warnings/warnings.js'
+import { SERVER, ServedWorld } from '../setup/served-world.js'
 import { brokerAt, closeAll, Device, settle } from './mqtt-world.js'
 import { MemoryClient } from './socket.io/memory-client.js'
 import { settled, until } from './socket.io/world.js'
@@ -128,14 +125,4 @@ test('a server drops the windows of a rate limit after the length that the chang
     return windows.size
   })
   expect(sizes).toEqual([1, 0])
-})
-
-test.runIf(hasRelease(V0_5))('a rate limit fails with a server of 0.5, and names it', { tags: 'slow' }, async () => {
-  allowWarnings('ERR_TUTTI_UNSUPPORTED')
-  const world = new ServedWorld()
-  const { openGroup } = await loadRelease(buildRelease(V0_5))
-  await Promise.all([world.until(world.start('orders', world.optionsOf('a', WITNESS), openGroup)), world.serve('bc')])
-  const store = new TuttiStore((await world.client('x')).group)
-  await world.run(1_000)
-  expect(() => store.increment('ann')).toThrow('upgrade a')
 })

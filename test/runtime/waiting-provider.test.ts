@@ -1,11 +1,9 @@
 // @module-tag slow
 
-import type { JoinOptions } from 'tutti'
+import { type JoinOptions, openGroup } from 'tutti'
 import { lock } from 'tutti/lock'
-import { loadRelease, Simulation } from 'tutti/sim'
+import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
-import { THIS_RELEASE } from '../../src/sim/release.js'
-import { buildRelease, hasRelease, V0_2, V0_3 } from '../compat/release.js'
 
 const OPTIONS: JoinOptions = {
   waiting() {},
@@ -20,8 +18,7 @@ const OPTIONS: JoinOptions = {
 }
 
 /** The provider's loop awaits a call that follows `messages`, of which a joiner with small limits can keep few. */
-async function play(commit: string | undefined, call: 'lock' | 'send', messages: number) {
-  const release = commit === undefined ? THIS_RELEASE : await loadRelease(buildRelease(commit))
+async function play(call: 'lock' | 'send', messages: number) {
   const sim = new Simulation({ seed: 1 })
   const provider = await sim.join('shop', { ...OPTIONS, name: 'provider' })
   const holder = await sim.join('shop', { ...OPTIONS, name: 'holder' })
@@ -44,7 +41,7 @@ async function play(commit: string | undefined, call: 'lock' | 'send', messages:
     }
   })()
   const limits = { windowBytesMax: 16_384, heldBytesMax: 16_384 }
-  void sim.start('shop', { ...OPTIONS, name: 'joiner', limits }, release.openGroup).then(joiner => {
+  void sim.start('shop', { ...OPTIONS, name: 'joiner', limits }, openGroup).then(joiner => {
     joiner.on('message', () => {})
     result.hasJoined = true
   })
@@ -52,20 +49,16 @@ async function play(commit: string | undefined, call: 'lock' | 'send', messages:
   return result
 }
 
-describe.each([
-  ['this release', undefined],
-  ['0.3', V0_3],
-  ['0.2', V0_2],
-])('a joiner of %s waits for the snapshot of a loop', (_, commit) => {
-  test.runIf(commit === undefined || hasRelease(commit)).each([
+describe('a joiner waits for the snapshot of a loop', () => {
+  test.each([
     ['lock', 3, 'resolved'],
     ['lock', 500, 'ERR_TUTTI_UNREAD'],
     ['send', 500, 'ERR_TUTTI_UNREAD'],
   ] as const)('that awaits a %s behind %i messages: %s', async (call, messages, outcome) => {
-    expect(await play(commit, call, messages)).toEqual({ outcome, hasJoined: true })
+    expect(await play(call, messages)).toEqual({ outcome, hasJoined: true })
   })
 })
 
 test('a long lease is no error while the joiner has room', async () => {
-  expect(await play(undefined, 'lock', 100)).toEqual({ outcome: 'resolved', hasJoined: true })
+  expect(await play('lock', 100)).toEqual({ outcome: 'resolved', hasJoined: true })
 })

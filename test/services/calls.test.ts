@@ -1,9 +1,8 @@
 import { generateKeyPairSync } from 'node:crypto'
 import type { CallHandler, Group, JoinOptions, Member, Waiting } from 'tutti'
-import { loadRelease, type Simulation } from 'tutti/sim'
+import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { decode, encode } from '../../src/services/calls/payload.js'
-import { buildRelease, hasRelease, V0_1 } from '../compat/release.js'
 import { membersOf, newWorld } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
 
@@ -144,21 +143,6 @@ describe('the electorate', () => {
     await sim.run(10)
     await sim.until(b.leave())
     expect(await sim.until(call)).toBe('bye')
-  })
-
-  test.runIf(hasRelease(V0_1))('is complete beside a member of 0.1', { tags: 'slow' }, async () => {
-    const { openGroup } = await loadRelease(buildRelease(V0_1))
-    const old = await sim.until(sim.start('orders', { name: 'old' }, openGroup))
-    const disturbed = vi.fn()
-    old.on('message', disturbed).on('request', disturbed).on('error', disturbed)
-    const electorates: string[] = []
-    for (const name of 'abc') {
-      const member = await sim.join('orders', { name })
-      member.answer(echo)
-      electorates.push(names((await sim.until(member.call('?'))).electorate))
-    }
-    expect(electorates).toEqual(['a', 'ab', 'abc'])
-    expect(disturbed).not.toHaveBeenCalled()
   })
 })
 

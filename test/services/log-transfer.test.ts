@@ -1,24 +1,7 @@
 import { expect, test } from 'vitest'
 import { PersistentState } from '../../src/log/persistent-state.js'
-import { LOG_TRANSFER, LogLink } from '../../src/services/transfer/log-link.js'
-import { FORMAT } from '../../src/services/transfer/log-messages.js'
 import { LogReceiver } from '../../src/services/transfer/log-receiver.js'
-import { TransferSender } from '../../src/services/transfer-sender.js'
 import { World } from '../setup/world.js'
-
-test('a record that an older joiner cannot receive fails the transfer at both ends', async () => {
-  const seen: unknown[] = []
-  const tell = async (_to: string, data: Uint8Array) => seen.push(FORMAT.read(data))
-  const link = new LogLink({
-    sender: new TransferSender({ payloadBytesMax: 100, tell }, 'joiner', LOG_TRANSFER),
-    canFragment: () => false,
-    nextTurn: async () => {},
-    onError: error => seen.push(error),
-  })
-  await link.sendRecord(1, new Uint8Array(100))
-  await link.send(['end'])
-  expect(seen).toMatchObject([{ code: 'ERR_TUTTI_MESSAGE_SIZE' }, ['failed', expect.stringContaining('update tutti')]])
-})
 
 test('a joiner refuses a log that ends before its first view', async () => {
   const journal = { persisted: new PersistentState(), provider: 'a1', onPartArrived: () => {}, takeMissing: () => 0 }

@@ -7,7 +7,7 @@ import { metricsText } from '../../src/integrations/observe/metrics.js'
 import { MapEntries } from '../../src/services/machines/map-entries.js'
 import { ReplicaLog } from '../../src/services/replica/log/replica-log.js'
 import { loadRelease } from '../../src/sim/release.js'
-import { buildRelease, hasRelease, V0_5 } from '../compat/release.js'
+import { buildRelease, hasRelease } from '../compat/release.js'
 import { mapWorld } from '../setup/maps.js'
 import { SizedMemory } from '../setup/memory.js'
 import { allowWarnings } from '../warnings/warnings.js'
@@ -267,11 +267,11 @@ test('the metrics show the size, and so does the list of states at a joiner', as
   expect(metricsText(group)).toContain('tutti_state_bytes{group="orders",state="map data"} 10076\n')
 })
 
-test.runIf(hasRelease(V0_5))(
-  'values and digests stay equal through an upgrade from 0.5',
+test.runIf(hasRelease())(
+  'values and digests stay equal through an upgrade from the previous release',
   { tags: 'slow' },
   async () => {
-    const release = await loadRelease(buildRelease(V0_5))
+    const release = await loadRelease(buildRelease())
     const [sim, groups, maps] = [new Simulation(), {}, {}]
     const samples = fc.sample(values(undefined, TEXT, BINARY), { seed: 1, numRuns: 600 })
     async function start(name, code = { ReplicatedMap }) {

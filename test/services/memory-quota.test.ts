@@ -7,8 +7,6 @@ import { linesOf } from '../../src/cli/top/lines.js'
 import { alertsOf } from '../../src/integrations/observe/alerts.js'
 import { metricsText } from '../../src/integrations/observe/metrics.js'
 import { checkOptions } from '../../src/runtime/options.js'
-import { loadRelease } from '../../src/sim/release.js'
-import { buildRelease, hasRelease, V0_4 } from '../compat/release.js'
 import { mapWorld } from '../setup/maps.js'
 import { ScriptedMemory } from '../setup/memory.js'
 import { allowWarnings } from '../warnings/warnings.js'
@@ -175,23 +173,3 @@ test.each([
 test.each([0, 75, Number.NaN, 'half', false])('memoryShareMax cannot be %j', value => {
   expect(() => checkOptions('orders', { limits: { memoryShareMax: value as number } })).toThrow('above 0 and at most 1')
 })
-
-test.runIf(hasRelease(V0_4)).each([{}, LOGGED])(
-  'a member of 0.4 ignores the quota, and copies stay equal (%j)',
-  { tags: 'slow' },
-  async common => {
-    const release = await loadRelease(buildRelease(V0_4))
-    const { sim, d, reach, grow } = await quotaWorld({}, common)
-    const group = await sim.until(sim.spawn('old', {}, release.openGroup))
-    const old = { group, map: await sim.until(release.ReplicatedMap.open(group, 'data')) }
-    // Late packets of the view before are dropped too.
-    await sim.run(100)
-    const { droppedPackets } = group.stats()
-    await reach(0.8)
-    expect([await grow(), await grow(old)]).toEqual([REFUSED, 'done'])
-    await reach(0.3)
-    expect(await grow()).toBe('done')
-    await sim.run(100)
-    expect([[...old.map], sim.logs.old, group.stats().droppedPackets]).toEqual([[...d.map], [], droppedPackets])
-  },
-)

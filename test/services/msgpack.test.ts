@@ -2,7 +2,7 @@ import { deepStrictEqual } from 'node:assert'
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { copyValue, pack, packChange, packState, unpack, unpackState } from '../../src/services/msgpack/index.js'
+import { copyValue, pack, packState, unpack, unpackState } from '../../src/services/msgpack/index.js'
 import { byTier } from '../tier.js'
 import { nested, oldPack, oldUnpack, values } from './values.js'
 
@@ -108,16 +108,6 @@ describe('release 0.1', () => {
     )
   })
 
-  test('decodes a value exactly or fails, and in its presence the latter are refused', { tags: 'slow' }, () => {
-    forAll(values(), value => {
-      const isRefused = outcome(() => packChange(value, { forOldMembers: true })) === 'fails'
-      deepStrictEqual(
-        outcome(() => oldUnpack(packState(value))),
-        isRefused ? 'fails' : [value],
-      )
-    })
-  })
-
   test('encodes ordinary values alike', { tags: 'slow' }, () => {
     for (const size of [0, 1, 15, 16, 31, 32, 255, 256, 65_535, 65_536]) {
       const list = Array.from({ length: size }, (_, i) => -i)
@@ -125,14 +115,6 @@ describe('release 0.1', () => {
       const value = [items, { ...items }, new Set(items), 'x'.repeat(size), Buffer.alloc(size), new Date(size)]
       deepStrictEqual(pack(value), oldPack(value))
       deepStrictEqual(unpack(pack(value)), oldUnpack(oldPack(value)))
-    }
-  })
-
-  test('can put the deepest accepted value into a snapshot', () => {
-    for (const depth of [97, 98]) {
-      const value = nested(depth)
-      expect(outcome(() => packChange({ value }, { forOldMembers: true })) === 'fails').toBe(depth === 98)
-      expect(outcome(() => oldPack(new Map([['k', { value }]]))) === 'fails').toBe(depth === 98)
     }
   })
 })

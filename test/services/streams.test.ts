@@ -3,12 +3,10 @@ import { Readable, Writable } from 'node:stream'
 import { buffer, text } from 'node:stream/consumers'
 import { finished, pipeline } from 'node:stream/promises'
 import { type Group, type GroupReadStream, type GroupWriteStream, type JoinOptions, pack, type Waiting } from 'tutti'
-import { loadRelease, type Simulation } from 'tutti/sim'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import type { Simulation } from 'tutti/sim'
+import { describe, expect, test, vi } from 'vitest'
 import { ServiceChannel } from '../../src/runtime/service-channel.js'
 import { IN_ORDER } from '../../src/runtime/traffic.js'
-import { ReleaseSurvey } from '../../src/services/compat/release-survey.js'
-import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
 import { membersOf, newWorld, SMALL_WINDOW } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
 
@@ -371,33 +369,4 @@ describe('malformed messages are counted', () => {
     expect(b.stats().dropped.message).toBe(1)
     expect((await Promise.all(outcomes)).map(String)).toEqual(problem ? [expect.stringContaining(problem)] : [])
   })
-})
-
-test.runIf(hasRelease(V0_2))('a member of 0.2 is named, and ignores a running stream', { tags: 'slow' }, async () => {
-  const [sim, a, b] = await setUp('ab')
-  const atB = collect(b)
-  const running = a.createWriteStream().end(CONTENT)
-  await sim.run(50)
-  const { openGroup } = await loadRelease(buildRelease(V0_2))
-  const joining = sim.start('orders', { name: 'old', expect: 4, packetBytes: 512, waiting() {} }, openGroup)
-  await sim.runUntil(() => a.view.members.length === 3)
-  const lostReports = vi.spyOn(ReleaseSurvey.prototype, 'onReport').mockReturnValue()
-  onTestFinished(() => lostReports.mockRestore())
-  const [outcome, content] = [outcomeOf(a.createWriteStream().end()), buffer(atB[0])]
-  const waits: Waiting[] = []
-  a.on('waiting', waiting => waits.push(waiting))
-  await sim.run(3_000)
-  expect([running.writableFinished, (await content).equals(CONTENT)]).toEqual([true, true])
-  expect(waits).toMatchObject([{ reason: 'unanswered', members: ['b', 'old'] }])
-
-  lostReports.mockRestore()
-  const refusal = { code: 'ERR_TUTTI_UNSUPPORTED', message: 'streams need tutti 0.3: upgrade old' }
-  expect(await sim.until(outcome)).toMatchObject(refusal)
-
-  await sim.join('orders', { name: 'c', packetBytes: 512 })
-  await sim.until((await sim.until(joining)).leave())
-  await sim.runUntil(() => a.view.members.length === 3)
-  const later = contentAt(b)
-  await sim.until(finished(a.createWriteStream().end('now')))
-  expect(String(await later)).toBe('now')
 })

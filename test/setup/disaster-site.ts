@@ -57,8 +57,8 @@ export class DisasterSite extends Simulation {
     await this.run(500)
   }
 
-  client(name: string, open = openGroup): Promise<Group> {
-    return this.until(this.#run(name, CLIENT, open))
+  client(name: string): Promise<Group> {
+    return this.until(this.#run(name, CLIENT))
   }
 
   /** Lets time pass until all running members are in one view. */

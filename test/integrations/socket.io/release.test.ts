@@ -5,25 +5,20 @@ import { join } from 'tutti'
 import { createAdapter } from 'tutti/socket.io'
 import { expect, onTestFinished, test } from 'vitest'
 import { loopback, until } from '../../compat/loopback.js'
-import { hasRelease, importRelease, PREVIOUS_RELEASE, V0_1, V0_6 } from '../../compat/release.js'
-import { allowWarnings } from '../../warnings/warnings.js'
+import { hasRelease, importRelease } from '../../compat/release.js'
 import { MemoryClient } from './memory-client.js'
 
-test.runIf([PREVIOUS_RELEASE, V0_1].every(hasRelease)).for([
-  [PREVIOUS_RELEASE, 'old', 'total'],
-  [PREVIOUS_RELEASE, 'new', 'total'],
-  [PREVIOUS_RELEASE, 'old', 'fifo'],
-  [PREVIOUS_RELEASE, 'new', 'fifo'],
-  [V0_1, 'old', 'total'],
-  [V0_1, 'new', 'fifo'],
+test.runIf(hasRelease()).for([
+  ['old', 'total'],
+  ['new', 'total'],
+  ['old', 'fifo'],
+  ['new', 'fifo'],
 ] as const)(
-  'a server of %s shares a cluster with a current one; the %s one starts first; order: %s',
-  async ([commit, first, order]) => {
-    // The adapter of 0.6 warns of its own options.
-    if (commit === V0_6) allowWarnings('TUTTI_UNKNOWN_OPTION')
+  'a server of the previous release shares a cluster with a current one; the %s one starts first; order: %s',
+  async ([first, order]) => {
     const old = {
-      ...(await importRelease<typeof import('tutti')>('tutti', commit)),
-      ...(await importRelease<typeof import('tutti/socket.io')>('tutti/socket.io', commit)),
+      ...(await importRelease<typeof import('tutti')>('tutti')),
+      ...(await importRelease<typeof import('tutti/socket.io')>('tutti/socket.io')),
     }
     const releases = [old, { join, createAdapter }]
     const network = loopback()

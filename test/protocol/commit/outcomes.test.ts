@@ -3,7 +3,6 @@ import { Simulation } from 'tutti/sim'
 import { HeuristicError, type Participant, type TransactionsOptions, transactions } from 'tutti/transactions'
 import { expect, test } from 'vitest'
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
-import { hasRelease, importRelease, V0_2 } from '../../compat/release.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
 allowWarnings('TUTTI_EXCLUDED')
@@ -137,30 +136,6 @@ test.each([undefined, { dir: 'log' }])(
     await sim.until(a.transfers.dismiss('x'))
     expect([a.transfers.pending(), await settled(a.transfers.outcome('x'))]).toEqual([[], 'committed'])
     expect((await settled(a.transfers.dismiss('x'))).code).toBe('ERR_TUTTI_OPTION')
-  },
-)
-
-test.runIf(hasRelease(V0_2))(
-  'beside 0.2, ids are refused and a heuristic outcome waits',
-  { tags: 'slow' },
-  async () => {
-    const { sim, startAll, settled } = bank()
-    const [a, b] = [...(await startAll('a')), ...(await startAll('b'))]
-    const { openGroup } = await importRelease<typeof import('tutti')>('tutti', V0_2)
-    const old = await sim.until(sim.start('bank', { name: 'old' }, openGroup))
-    const release = await importRelease<typeof import('tutti/transactions')>('tutti/transactions', V0_2)
-    const caller = await sim.until(release.transactions(old, 'transfers'))
-    expect(await settled(a.transfers.transaction({ b: 0 }, { id: 'x' }))).toMatchObject({
-      code: 'ERR_TUTTI_UNSUPPORTED',
-      message: `the option id needs tutti 0.3 at all members: upgrade ${old.self.name}`,
-    })
-    b.participant.commit = lose
-    const { id } = await sim.until(caller.transaction({ b: 0 }))
-    await sim.run(200)
-    expect(caller.pending()).toMatchObject([{ id, waitsFor: ['b'] }])
-    expect((await settled(b.transfers.outcome(id))).code).toBe('ERR_TUTTI_HEURISTIC')
-    await sim.until(old.leave())
-    await sim.runUntil(() => a.transfers.pending()[0].status === 'heuristic')
   },
 )
 

@@ -4,7 +4,6 @@ import { Simulation } from 'tutti/sim'
 import { type Participant, type TransactionsOptions, transactions } from 'tutti/transactions'
 import { expect, test } from 'vitest'
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
-import { hasRelease, importRelease, V0_1 } from '../../compat/release.js'
 
 interface Part {
   readonly ms?: number
@@ -157,29 +156,6 @@ test('a witness keeps the outcomes, and what `recover` lists is resolved or repo
     ['abort', 'abort'],
     ['ERR_TUTTI_FATE_UNKNOWN', ['stray']],
   ])
-})
-
-test.runIf(hasRelease(V0_1)).each(
-  PROTOCOLS.flatMap(
-    protocol =>
-      [
-        [protocol, undefined],
-        [protocol, { dir: 'log' }],
-      ] as const,
-  ),
-)('%s with log %j works beside a member of 0.1, and after it has left', { tags: 'slow' }, async (protocol, log) => {
-  const sim = new Simulation()
-  const { openGroup } = await importRelease<typeof import('tutti')>('tutti', V0_1)
-  const old = await sim.until(sim.start('shop', { name: 'old', log }, openGroup))
-  const { a, b, open, failure, log: handlers } = await shop({ protocol }, { log }, sim)
-  b.participant.commit = () => new Promise(() => {})
-  await sim.until(a.orders.transaction({ a: {}, b: { error: undefined, big: 2n ** 80n } }))
-  expect((await failure(a.orders.transaction({ old: {} }))).code).toBe('ERR_TUTTI_NOT_MEMBER')
-  sim.crash('b')
-  await open('b')
-  await sim.until(Promise.all([a.orders.transaction({ b: { ms: 100 } }), old.leave()]))
-  await sim.runUntil(() => a.orders.pending().length === 0)
-  expect(handlers).toEqual(['prepare', 'commit', 'prepare', 'commit'])
 })
 
 test('a Byzantine group refuses transactions', { tags: 'slow' }, async () => {

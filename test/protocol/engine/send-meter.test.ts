@@ -4,7 +4,6 @@ import type { EngineConfig } from '../../../src/protocol/contract/config.js'
 import { newCounters } from '../../../src/protocol/contract/counters.js'
 import { DataTally } from '../../../src/protocol/contract/data-tally.js'
 import { SendMeter } from '../../../src/protocol/engine/send-meter.js'
-import { CONGESTION, FEATURES } from '../../../src/wire/features.js'
 import { Harness } from './harness.js'
 
 /** A meter, and a function that repeats a pattern of 10 ms for two seconds and returns the limits that were shown. */
@@ -51,32 +50,21 @@ test('time counts without turns, however long', () => {
   expect(meter.read(2e12).limitedBy).toBe(null)
 })
 
-/** A sender in a view without congestion control. */
-function besideOlderMember(config: Partial<EngineConfig> = {}) {
-  const net = new Harness()
-  const [a] = net.startWith(config, 'a')
-  net.until(() => a.view === 'a')
-  const [b] = net.startWith({ profile: { features: FEATURES & ~CONGESTION } }, 'b')
-  net.until(() => a.view === 'a b' && b.view === 'a b')
-  expect(a.engine.view.features & CONGESTION).toBe(0)
-  return { net, a, b }
-}
-
-test.each(['group', 'member'])(
-  'beside an older member, a stream to the %s has its limits too',
-  { tags: 'slow' },
-  kind => {
-    const limitWith = (limit: SendLimit) => {
-      const { net, a, b } = besideOlderMember({ bytesPerSecondMax: limit === 'cap' ? 50_000 : undefined })
-      b.isReading = limit !== 'reader'
-      let packets = 0
-      if (limit === 'network') net.copies = ({ from }) => (from === 'a' && ++packets % 50 === 0 ? [] : [100])
-      a.post(1_000, 3_000, kind === 'group' ? null : b)
-      net.run(1_500)
-      return a.engine.sending(net.nowMs)
-    }
-    for (const limitedBy of ['network', 'reader', 'cap'] as const) {
-      expect(limitWith(limitedBy)).toMatchObject({ limitedBy, roundTripMs: expect.any(Number) })
-    }
-  },
-)
+test.each(['group', 'member'])('a stream to the %s names its limit', { tags: 'slow' }, kind => {
+  const limitWith = (limit: SendLimit) => {
+    const net = new Harness()
+    const [a] = net.startWith({ bytesPerSecondMax: limit === 'cap' ? 50_000 : undefined }, 'a')
+    net.until(() => a.view === 'a')
+    const [b] = net.start('b')
+    net.until(() => a.view === 'a b' && b.view === 'a b')
+    b.isReading = limit !== 'reader'
+    let packets = 0
+    if (limit === 'network') net.copies = ({ from }) => (from === 'a' && ++packets % 50 === 0 ? [] : [100])
+    a.post(1_000, 3_000, kind === 'group' ? null : b)
+    net.run(1_500)
+    return a.engine.sending(net.nowMs)
+  }
+  for (const limitedBy of ['network', 'reader', 'cap'] as const) {
+    expect(limitWith(limitedBy)).toMatchObject({ limitedBy, roundTripMs: expect.any(Number) })
+  }
+})

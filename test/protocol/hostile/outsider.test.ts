@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest'
+import { FEATURES } from '../../../src/wire/features.js'
+import { encodeProfile } from '../../../src/wire/profile.js'
 import { Harness, type Member } from '../engine/harness.js'
 import { control, data, joined } from './forge.js'
 
@@ -85,7 +87,8 @@ test('a member without a quorum answers no request to join that is shorter than 
   const member = { name: 'd', incarnation: new Uint8Array(8), ...endpoint, packetBytes: 512 }
   const answers = (padding: Uint8Array) => {
     net.sent.length = 0
-    for (const bytes of control(GROUP, { join: { member, padding } })) a.arrive(bytes, endpoint)
+    for (const bytes of control(GROUP, { join: { member, padding, profile: encodeProfile({ features: FEATURES }) } }))
+      a.arrive(bytes, endpoint)
     net.run(20)
     return net.sent.filter(({ to, isMulticast }) => to === 'd' && !isMulticast).map(({ is }) => is)
   }

@@ -1,7 +1,5 @@
 import { beforeEach, expect, test } from 'vitest'
 import { checkOptions } from '../../../src/runtime/options.js'
-import { loadRelease } from '../../../src/sim/release.js'
-import { buildRelease, hasRelease, V0_3 } from '../../compat/release.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 import { GUEST, MajorityWorld } from './world.js'
 
@@ -70,22 +68,3 @@ test('a server that lacks it for a minute is named', { tags: 'slow' }, async () 
   await world.run(61_000)
   expect(world.warnings).toEqual([expect.stringMatching(/^a TUTTI_CONFIRM: .* at b, c$/)])
 })
-
-test.runIf(hasRelease(V0_3))(
-  'a member of 0.3 keeps it off while it is there, and is named (M6)',
-  { tags: 'slow' },
-  async () => {
-    allowWarnings('TUTTI_CONFIRM')
-    const [a] = await world.found()
-    const { openGroup } = await loadRelease(buildRelease(V0_3))
-    const old = await world.until(world.start('orders', { name: 'old', voter: false, receive: false }, openGroup))
-    await world.confirm(a, 'x')
-    await world.run(2_000)
-    expect(a.group.view.confirm).toBeUndefined()
-    expect(world.warnings).toContainEqual(expect.stringMatching(/^a TUTTI_CONFIRM: .*Upgrade old \(0\.3/))
-    await world.until(old.leave())
-    await world.runUntil(() => a.group.view.confirm === 'majority', 2_000)
-    await world.run(5_000)
-    expect(world.warnings).toHaveLength(3)
-  },
-)

@@ -2,7 +2,7 @@ import type { JoinOptions } from 'tutti'
 import { lock } from 'tutti/lock'
 import { expect, test } from 'vitest'
 import { loadRelease } from '../../../src/sim/release.js'
-import { buildRelease, hasRelease, V0_4 } from '../../compat/release.js'
+import { buildRelease, hasRelease } from '../../compat/release.js'
 import { type Application, namesIn } from '../../setup/logged-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 import { GUEST, MajorityWorld } from './world.js'
@@ -154,15 +154,19 @@ test('a server that the group needs for its writes does not wait (M7)', async ()
   expect(await world.timeOf(world.spawn('c'))).toBeLessThan(2_500)
 })
 
-test.runIf(hasRelease(V0_4))('a client of 0.4 joins and leaves during stalls (M7)', { tags: 'slow' }, async () => {
-  allowWarnings('TUTTI_WAITING')
-  const world = await Deployment.start()
-  const { openGroup } = await loadRelease(buildRelease(V0_4))
-  await world.expectUndisturbed(async () => {
-    world.pause('x', 2_500)
-    const old = await world.start('orders', { name: 'old', voter: false, receive: false }, openGroup)
-    await world.sleep(500)
-    world.pause('x', 1_400)
-    await old.leave()
-  })
-})
+test.runIf(hasRelease())(
+  'a client of the previous release joins and leaves during stalls (M7)',
+  { tags: 'slow' },
+  async () => {
+    allowWarnings('TUTTI_WAITING')
+    const world = await Deployment.start()
+    const { openGroup } = await loadRelease(buildRelease())
+    await world.expectUndisturbed(async () => {
+      world.pause('x', 2_500)
+      const old = await world.start('orders', { name: 'old', voter: false, receive: false }, openGroup)
+      await world.sleep(500)
+      world.pause('x', 1_400)
+      await old.leave()
+    })
+  },
+)

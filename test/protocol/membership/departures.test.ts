@@ -1,11 +1,6 @@
 import type { Group } from 'tutti'
 import { expect, test } from 'vitest'
-import { departuresFrom } from '../../../src/protocol/membership/agreement/departures.js'
-import { loadRelease } from '../../../src/sim/release.js'
-import { FEATURES, PRESENCE } from '../../../src/wire/features.js'
-import { buildRelease, hasRelease, V0_2 } from '../../compat/release.js'
 import { membersOf, newWorld } from '../../setup/world.js'
-import { viewOf } from './views.js'
 
 function departuresAt(group: Group): string[] {
   const log: string[] = []
@@ -49,25 +44,4 @@ test('a side that continues without a quorum does not know what became of the ot
   sim.partition(['c'])
   await sim.run(5_000)
   expect(logs).toEqual([['c excluded'], ['c excluded'], ['a unknown', 'b unknown']])
-})
-
-test('a decision without the feature does not tell a leaver from a dead process', () => {
-  const [closed, next] = [viewOf(1, 'a1', 'b1', 'c1'), { ...viewOf(2, 'a1'), features: FEATURES & ~PRESENCE }]
-  const { reasons } = departuresFrom(closed, next, { next, cut: [], into: null, merged: [], gone: [1] })
-  expect([...reasons.values()]).toEqual(['unknown', 'excluded'])
-})
-
-test.runIf(hasRelease(V0_2))('beside a member of 0.2, only silence is a known reason', { tags: 'slow' }, async () => {
-  const { openGroup } = await loadRelease(buildRelease(V0_2))
-  const sim = newWorld()
-  await sim.until(sim.launch('old', 'orders', { name: 'old' }, openGroup))
-  const groups: Group[] = []
-  for (const name of 'abcd') groups.push(await sim.join('orders', { name }))
-  const log = departuresAt(groups[0])
-  await sim.until(groups[1].leave())
-  sim.crash('c')
-  await sim.run(2_000)
-  sim.crash('d', { isSilent: true })
-  await sim.run(2_000)
-  expect(log).toEqual(['b unknown', 'c unknown', 'd excluded'])
 })

@@ -1,8 +1,5 @@
 import { lock } from 'tutti/lock'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { loadRelease } from '../../../src/sim/release.js'
-import { LEASE_MS } from '../../../src/wire/timing.js'
-import { buildRelease, hasRelease, V0_3 } from '../../compat/release.js'
 import type { Application } from '../../setup/logged-world.js'
 import { namesIn, SeatedWorld } from '../../setup/logged-world.js'
 
@@ -126,21 +123,6 @@ test.each([
   await world.run(1_000)
   expect(held.untilMs).toBeDefined()
 })
-
-test.runIf(hasRelease(V0_3))(
-  'a server of 0.3 gets no restart before the lock has ended',
-  { tags: 'slow' },
-  async () => {
-    const { openGroup } = await loadRelease(buildRelease(V0_3))
-    const { held } = await start()
-    world.partition(['a'])
-    world.cutPower('b')
-    const options = { name: 'c', servers: 3, packetBytes: 512, log: { dir: 'log' }, waiting() {} }
-    await Promise.all([world.spawn('b'), world.until(world.launch('c', 'orders', options, openGroup))])
-    await world.run(LEASE_MS)
-    expect(held.untilMs).toBeDefined()
-  },
-)
 
 describe('a restart', () => {
   test('waits less than the timeout for a server of a bare majority, and says so', async () => {

@@ -1,10 +1,8 @@
 import { TopicBus } from 'tutti/bus'
 import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
-import { loadRelease } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { SeededRandom } from '../../../src/sim/random.js'
-import { buildRelease, hasRelease, importRelease, V0_7 } from '../../compat/release.js'
 import { DisasterSite } from '../../setup/disaster-site.js'
 import { byTier } from '../../tier.js'
 
@@ -32,10 +30,12 @@ const HARMLESS: Record<string, Event> = {
 }
 
 /** A client with two maps, of which only `orders` changes later. */
-async function shop(site = new DisasterSite(), name = 'web', { open = undefined, maps = ReplicatedMap } = {}) {
+async function shop(site = new DisasterSite(), name = 'web') {
   if (site.groups.a === undefined) await site.serve()
-  const group = await site.client(name, open)
-  const [orders, prices] = await site.until(Promise.all([maps.open(group, 'orders'), maps.open(group, 'prices')]))
+  const group = await site.client(name)
+  const [orders, prices] = await site.until(
+    Promise.all([ReplicatedMap.open(group, 'orders'), ReplicatedMap.open(group, 'prices')]),
+  )
   const discarded: string[] = []
   orders.on('discarded', lost => discarded.push(`orders ${lost.size}`))
   prices.on('discarded', lost => discarded.push(`prices ${lost.size}`))
@@ -147,18 +147,6 @@ describe('kept-or-reported', SLOW, () => {
       reconnect()
       await site.untilWhole()
       expect([site.unreported, [...away.orders]]).toEqual([[], [...busy.orders]])
-    },
-  )
-
-  test.runIf(hasRelease(V0_7)).each(Object.keys(DISASTERS).filter((_, i) => i % 2 === 0))(
-    'fails for a client of 0.7 if %s',
-    async title => {
-      const { openGroup: open } = await loadRelease(buildRelease(V0_7))
-      const { ReplicatedMap: maps } = await importRelease<typeof import('tutti/map')>('tutti/map', V0_7)
-      const { site, write } = await shop(undefined, 'web', { open, maps })
-      await DISASTERS[title](site, write)
-      await site.untilWhole()
-      expect(site.unreported).toContainEqual(expect.stringMatching(/^web has lost change \d+ of .*orders/))
     },
   )
 })

@@ -9,7 +9,7 @@ import { shards } from 'tutti/shards'
 import { expect, test } from 'vitest'
 import { removeMember } from '../../../src/cli/operator/removal.js'
 import { loadRelease } from '../../../src/sim/release.js'
-import { buildRelease, hasRelease, V0_4 } from '../../compat/release.js'
+import { buildRelease, hasRelease } from '../../compat/release.js'
 import { votersIn } from '../../setup/logged-world.js'
 import { SERVER, ServedWorld, WITNESS } from '../../setup/served-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
@@ -143,12 +143,12 @@ test('an operator can remove one server of three, but not a second', { tags: 'sl
   await expect(world.until(removeMember(operator, 'b', 10_000))).rejects.toThrow('could not write without b')
 })
 
-test.runIf(hasRelease(V0_4)).each([1, 2, 3])(
-  'witnesses and a client of 0.4 take part (seed %i)',
+test.runIf(hasRelease()).each([1, 2, 3])(
+  'witnesses and a client of the previous release take part (seed %i)',
   { tags: 'slow' },
   async seed => {
     const world = new ServedWorld({ seed, loss: 0.02 })
-    const { openGroup, ReplicatedMap } = await loadRelease(buildRelease(V0_4))
+    const { openGroup, ReplicatedMap } = await loadRelease(buildRelease())
     const startOld = async (name: string, options: JoinOptions) =>
       (await world.start('orders', world.optionsOf(name, options), openGroup)).on('message', () => {})
     const starts = [startOld('old', { voter: false }), startOld('a', WITNESS), startOld('b', WITNESS)]

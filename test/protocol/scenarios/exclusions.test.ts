@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { CONGESTION, FEATURES } from '../../../src/wire/features.js'
 import type { Member } from '../engine/harness.js'
 import { Story } from './story.js'
 
@@ -56,11 +55,8 @@ describe('a member whose application does not read', () => {
   })
 
   // Only without congestion control does a sender fill its whole window when reports are missing.
-  test.each([
-    ['with', FEATURES],
-    ['without', FEATURES & ~CONGESTION],
-  ])('is not the one whose reports do not arrive, %s congestion control', (_, features) => {
-    const story = new Story({ config: { rules: { ...RULES, slowMs: 500 }, profile: { features } } })
+  test('is not the one whose reports do not arrive', () => {
+    const story = new Story({ config: { rules: { ...RULES, slowMs: 500 } } })
     const [a, b, c] = story.group('a', 'b', 'c')
     story.run(1_000)
     story.cut('c', 'a')

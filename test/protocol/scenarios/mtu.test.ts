@@ -1,7 +1,6 @@
 import { type Group, type JoinOptions, openGroup } from 'tutti'
-import { beforeAll, describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { SEAL_BYTES } from '../../../src/wire/sealed.js'
-import { hasRelease, importRelease, V0_1 } from '../../compat/release.js'
 import { ByzantineWorld } from '../../setup/byzantine-world.js'
 import { resizable } from '../../setup/resizable.js'
 import { World } from '../../setup/world.js'
@@ -134,28 +133,4 @@ test('Byzantine members send smaller packets after the MTU of one has fallen', {
   d.resize(1252)
   await world.runUntil(() => d.texts.length > 0, 2_000)
   expect(d.texts).toEqual([LONG])
-})
-
-describe.runIf(hasRelease(V0_1))('beside a member of 0.1', { tags: 'slow' }, () => {
-  let old: typeof openGroup
-  beforeAll(async () => {
-    old = (await importRelease<typeof import('tutti')>('tutti', V0_1)).openGroup
-  })
-
-  test('the size changes once the coordinator is a new member', async () => {
-    const hosts = new Hosts()
-    await hosts.add('o', {}, old)
-    await hosts.addAll('ab')
-    await hosts.add('p', {}, old)
-    const { id } = hosts.groups.a.view
-    hosts.resize('b', 1252)
-    await hosts.run(3_000)
-    expect(hosts.groups.a.view.id).toBe(id)
-    await hosts.leave('o')
-    await hosts.run(3_000)
-    const log = hosts.logs.b
-    await hosts.until(hosts.groups.p.send(LONG))
-    await hosts.run(100)
-    expect([hosts.packetBytesOf('a'), log.at(-1)]).toEqual([1252, `p: ${LONG}`])
-  })
 })

@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { Census } from '../../../src/protocol/membership/quorum/census.js'
 import { precedes } from '../../../src/protocol/membership/quorum/precedence.js'
 import { SimNetwork } from '../../../src/sim/sim-network.js'
-import { hasRelease, importRelease, RELEASES, V0_2 } from '../../compat/release.js'
+import { hasRelease, importRelease } from '../../compat/release.js'
 import { World } from '../../setup/world.js'
 import { byTier } from '../../tier.js'
 import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
@@ -460,22 +460,6 @@ describe('a provisional lineage', () => {
     },
   )
 
-  test.runIf(hasRelease(V0_2))('of an older empty log does not let a client begin', { tags: 'slow' }, async () => {
-    const { openGroup } = await importRelease<typeof import('tutti')>('tutti', V0_2)
-    const shop = new Shop()
-    const server = { expect: 2, quorumMin: 2, log: { dir: 'log' } }
-    await shop.open('ab', server)
-    await shop.until(shop.maps.a.set('apples', 3))
-    const connect = shop.partition(['c', 't'])
-    await shop.add('c', server, openGroup)
-    await shop.open('t', { voter: false })
-    await shop.run(2_000)
-    expect(shop.waits.t).toMatchObject({ reason: 'members', remedy: expect.stringContaining('fewer than 2') })
-    connect()
-    await shop.untilStocked('t')
-    await shop.runUntil(() => shop.groups.c?.view.lineage === shop.groups.a.view.lineage, 3_000)
-  })
-
   test('in a log is established by a restart with a lower expect', async () => {
     const shop = new Shop({}, { log: { dir: 'log' } })
     await shop.open('a', { expect: 3 })
@@ -581,9 +565,9 @@ describe('in a merge', () => {
   })
 })
 
-describe.runIf(RELEASES.every(hasRelease)).each(RELEASES)('a survivor of the release %s', { tags: 'slow' }, release => {
+describe.runIf(hasRelease())('a survivor of the previous release', { tags: 'slow' }, () => {
   test.each([false, true])('is in the next group; the hosts were silent at first: %s', async isSilent => {
-    const { openGroup } = await importRelease<typeof import('tutti')>('tutti', release)
+    const { openGroup } = await importRelease<typeof import('tutti')>('tutti')
     const world = new World()
     for (const name of 'aocde') await world.add(name, {}, name === 'o' ? openGroup : undefined)
     for (const name of 'cde') world.crash(name, { isSilent })

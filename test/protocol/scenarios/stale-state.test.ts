@@ -1,13 +1,10 @@
 import { once } from 'node:events'
-import { buffer } from 'node:stream/consumers'
 import type { JoinOptions } from 'tutti'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
-import { loadRelease } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { SeededRandom } from '../../../src/sim/random.js'
-import { buildRelease, hasRelease, V0_6 } from '../../compat/release.js'
 import { byTier } from '../../tier.js'
 import { type ReportingSite, reportingSite } from './reporting-site.js'
 
@@ -226,28 +223,6 @@ describe('the better copy wins', () => {
     await site.untilWhole()
     expect(site.haveConfirmed()).toBe(true)
   })
-
-  test.runIf(hasRelease(V0_6)).each([1, 2, 3, 4])(
-    'and beside a member of 0.6, both groups agree on the winner (seed %i)',
-    { tags: 'slow' },
-    async seed => {
-      const { openGroup } = await loadRelease(buildRelease(V0_6))
-      const site = await twoHeirs(seed)
-      await separate(site)
-      // In the merge, this member may be the one that passes the state on.
-      let held = Buffer.from('[]')
-      const restore = async (chunks: AsyncIterable<Uint8Array>) => {
-        held = await buffer(chunks)
-      }
-      const state = { snapshot: () => held, restore }
-      const old = await site.until(site.launch('a', 'orders', { name: 'a', state, waiting() {} }, openGroup))
-      site.groups.a = old.on('message', () => {}).on('merged', () => {})
-      await site.until(site.boot('b'))
-      await site.run(1_000)
-      await site.untilWhole()
-      expect(site.texts.c).toEqual(site.texts.d)
-    },
-  )
 
   test.each(seeds(1, 24))('against newcomers that invite it as it resumes (seed %i)', async seed => {
     const site = await ledger('abc', {}, seed)

@@ -31,10 +31,7 @@ interface Sent {
 }
 
 /** The packets of one turn. */
-function write(
-  messages: readonly Sent[],
-  { writesSwitches = true, isScarce = false, frame = FRAME } = {},
-): Uint8Array[] {
+function write(messages: readonly Sent[], { isScarce = false, frame = FRAME } = {}): Uint8Array[] {
   const outbox = new Outbox()
   const throttle = new Throttle(null)
   throttle.isBandwidthLimited = isScarce
@@ -45,7 +42,6 @@ function write(
     { onClosed: () => {}, lastConsumed: () => FIRST_SEQ },
     new CausalStamp({ delivered: new Float64Array(1), deliveredCount: 0 }, 0),
   )
-  out.writesSwitches = writesSwitches
   for (const { channel, way, text } of messages)
     expect(out.submit(Buffer.from(text, 'latin1'), way + (channel && classOfChannel(channel)))).toBe(TAKEN)
   out.closePacket()
@@ -59,13 +55,13 @@ function write(
 }
 
 /** @param slabBytes  of the assembly */
-function read(packets: readonly Uint8Array[], { readsSwitches = true, slabBytes = 65_536 } = {}) {
+function read(packets: readonly Uint8Array[], { slabBytes = 65_536 } = {}) {
   // Read at the end: a later copy must not overwrite an earlier message.
   const found: { channel: number; way: number; bytes: Buffer }[] = []
   const assembly = new Assembly(new SlabPool(slabBytes, 4, bytes => new Uint8Array(bytes)))
   let way = 0
   const reader: StreamReader = new StreamReader(
-    { rank: 0, firstSeq: FIRST_SEQ, capacity: CAPACITY, messageBytesMax: 100_000, assembly, readsSwitches },
+    { rank: 0, firstSeq: FIRST_SEQ, capacity: CAPACITY, messageBytesMax: 100_000, assembly },
     {
       onDelivered: ({ bytes }, offset, end, count, _rank, seq) => {
         reader.onDelivered(seq)
@@ -121,14 +117,6 @@ describe('messages on any channels', () => {
     fc.assert(property, RUNS)
   })
 
-  test('have no switch between them unless every receiver reads it', { tags: 'slow' }, () => {
-    const property = fc.property(anyMessages, messages => {
-      const packets = write(messages, { writesSwitches: false })
-      expect(read(packets, { readsSwitches: false })).toMatchObject({ messages, malformed: 0 })
-    })
-    fc.assert(property, RUNS)
-  })
-
   test.each([2, 1_000])('cost five bytes more each if they alternate between %i', channels => {
     const packets = write(inTurn(1_000, channels, 20), { isScarce: true })
     expect(packets.length).toBeLessThanOrEqual(Math.ceil((1_000 * 29) / (PACKET_BYTES - HEADER_BYTES - 12)))
@@ -167,15 +155,10 @@ describe('malformed bodies', () => {
   const header = { kind: 'data', group: 'demo', tag: 1, rank: 0, seq: 0, stable: 0, first: 0, flags: 0 } as const
   const A = [0, 0, 0, 1, 97]
   const TO_7 = [0x80, 0, 0, 0, 7]
-  const outcome = (body: number[], readsSwitches = true) => {
-    const { messages, malformed } = read([packet(header, Uint8Array.from(body))], { readsSwitches })
+  const outcome = (body: number[]) => {
+    const { messages, malformed } = read([packet(header, Uint8Array.from(body))])
     return [messages.map(({ channel }) => channel), malformed]
   }
-
-  test('a switch in a view without the feature drops the rest of its packet', () => {
-    expect(outcome([...A, ...TO_7, ...A])).toEqual([[0, 7], 0])
-    expect(outcome([...A, ...TO_7, ...A], false)).toEqual([[0], 1])
-  })
 
   test('a switch that its packet cuts off, or that begins with another byte, is malformed', () => {
     expect(outcome([...A, ...TO_7.slice(0, 4)])).toEqual([[0], 1])

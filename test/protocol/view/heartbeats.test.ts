@@ -1,7 +1,6 @@
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { HeartbeatStamps } from '../../../src/protocol/view/heartbeat-stamps.js'
 import { encodeControl } from '../../../src/wire/control-codec.js'
-import { FEATURES, SHORT_PACKETS } from '../../../src/wire/features.js'
 import { tutti } from '../../../src/wire/generated/control.js'
 import { groupTagOf } from '../../../src/wire/header.js'
 import { beatPositionsOf, echoOf, shortBeatOf } from '../../../src/wire/short-beat.js'
@@ -35,22 +34,19 @@ test.each([0, 2 ** 39 - 9_000])(
   },
 )
 
-describe.each([
-  ['short', FEATURES],
-  ['long', FEATURES & ~SHORT_PACKETS],
-])('with %s heartbeats', { tags: 'slow' }, (form, features) => {
-  test('a lease lasts while the ring of stamps wraps, and late copies of old echoes do not extend it', () => {
-    const net = new Harness({ config: { profile: { features } } })
-    const [, , c] = net.group('a', 'b', 'c')
-    const hasEnded = (): boolean => !c.engine.status.hasQuorum(net.nowMs)
-    expect(net.comesTrue(hasEnded, 40_000)).toBe(false)
-    const old = net.sent.filter(({ is, to, from }) => is === 'beat' && to === 'c' && from !== 'c')
-    expect(old.at(-1)!.control.beat!.echoes!.length === 0).toBe(form === 'short')
-    net.loses = ({ is, to }) => is === 'beat' && to === 'c'
-    net.run(LEASE_MS / 2)
-    for (const { bytes, from } of old) c.arrive(bytes, net.members.get(from)!.engine.self.endpoint)
-    expect(net.until(hasEnded)).toBeLessThanOrEqual(LEASE_MS / 2)
-  })
+test('a lease lasts while the ring of stamps wraps, and late copies of old echoes do not extend it', {
+  tags: 'slow',
+}, () => {
+  const net = new Harness()
+  const [, , c] = net.group('a', 'b', 'c')
+  const hasEnded = (): boolean => !c.engine.status.hasQuorum(net.nowMs)
+  expect(net.comesTrue(hasEnded, 40_000)).toBe(false)
+  const old = net.sent.filter(({ is, to, from }) => is === 'beat' && to === 'c' && from !== 'c')
+  expect(old.at(-1)!.control.beat!.echoes).toEqual([])
+  net.loses = ({ is, to }) => is === 'beat' && to === 'c'
+  net.run(LEASE_MS / 2)
+  for (const { bytes, from } of old) c.arrive(bytes, net.members.get(from)!.engine.self.endpoint)
+  expect(net.until(hasEnded)).toBeLessThanOrEqual(LEASE_MS / 2)
 })
 
 test.each([

@@ -1,20 +1,6 @@
 /** Mutants of packets that several channels share. */
 export const channelMutants = [
   {
-    name: 'channels: writes switches for members that cannot read them',
-    file: 'src/protocol/view/send-stream.ts',
-    find: 'this.writesSwitches && ',
-    replace: '',
-    tests: ['test/protocol/view/channel-switches.test.ts'],
-  },
-  {
-    name: 'channels: reads a switch that older members drop',
-    file: 'src/protocol/view/reader.ts',
-    find: 'readsSwitches ? this : null',
-    replace: 'this',
-    tests: ['test/protocol/view/channel-switches.test.ts'],
-  },
-  {
     name: 'channels: puts a safe message into a packet that is not safe',
     file: 'src/wire/channel-tags.ts',
     find: '(TAG_UNIT - 1)',

@@ -123,8 +123,8 @@ export const commitMutants = [
   {
     name: 'commit: leaves the table to the members that open it (T13)',
     file: 'src/services/replica/built-in.ts',
-    find: 'tableWith: OUTCOMES, ',
-    replace: '',
+    find: 'isTable: true, announcesUse',
+    replace: 'announcesUse',
     tests: OUTCOMES,
   },
   {

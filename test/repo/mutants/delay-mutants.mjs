@@ -16,7 +16,12 @@ export const delayMutants = [
   mutant('never asks the sequencer', 'view/reports.ts', 'report(safe.asks)', 'report(false)'),
   mutant('never repeats a report', 'view/reports.ts', 'if (isSafeReport) this', 'if (isSafeReport && !safe.asks) this'),
   mutant('never repeats an announcement', 'view/ack-aggregator.ts', ' || this.#isMissed[origin]', ''),
-  mutant('lets no follower ask', SECTIONS, 'this.#options.hasQueries &&', 'false &&'),
+  mutant(
+    'lets no follower ask',
+    SECTIONS,
+    '!this.#isFollower || this.#safe.intervalMs < STATUS_MS',
+    '!this.#isFollower',
+  ),
   mutant('lets a feed postpone the request', SECTIONS, 'safeDelivered > this.#safeDelivered', 'delivery.hasSafeNews'),
   mutant(
     'does not report for its own causal packet',
@@ -26,7 +31,7 @@ export const delayMutants = [
   ),
   mutant('learns nothing from an order run', STREAMS, 'this.#stability.onReport(0, rank, seq)', ''),
   mutant('does not probe a closed window', STREAMS, 'out.awaitsReports &&', 'out.isFlowHeld &&'),
-  mutant('believes every report', STREAMS, 'environment.hasPeers && hasQueries', 'false'),
+  mutant('believes every report', STREAMS, 'if (environment.hasPeers)', 'if (false)'),
   mutant('believes every repair', STREAMS, '!this.contacts.isFrom(rank, from)', 'false'),
   mutant('answers no query', STREAMS, 'this.#answerQueries()', ''),
   mutant('keeps asking a silent origin', HEARSAY, 'this.#silentOrigins.add(origin)', ''),

@@ -16,7 +16,7 @@ export const hostMutants = [
     'ends a lease at a refused port',
     ['test/protocol/membership/leases.test.ts'],
     'src/protocol/membership/leases/leases.ts',
-    '!leavers.includes(rank)',
-    '!leavers.includes(rank) && !this.#context.detector.isDead(rank)',
+    '!graceful.includes(rank)',
+    '!graceful.includes(rank) && !this.#context.detector.isDead(rank)',
   ),
 ]

@@ -35,13 +35,6 @@ export const machineMutants = [
     tests: ['test/services/replica/results.test.ts'],
   },
   {
-    name: 'machines: writes a lossy checkpoint',
-    file: 'src/services/replica/copy.ts',
-    find: ' || this.#isUpgraded',
-    replace: '',
-    tests: ['test/services/replica/divergence.test.ts'],
-  },
-  {
     name: 'machines: keeps its own initial state although another came first',
     file: 'src/services/replica/copy.ts',
     find: 'recordIndex === undefined || !isWanted',
@@ -63,24 +56,10 @@ export const machineMutants = [
     tests: ['test/services/replica/divergence.test.ts'],
   },
   {
-    name: 'machines: sends an extended snapshot to an older member',
-    file: 'src/services/replica/snapshots/snapshot-exchange.ts',
-    find: 'snapshot.features',
-    replace: '0',
-    tests: ['test/compat/machines.test.ts'],
-  },
-  {
-    name: 'machines: admits an older member to a log with a graph',
-    file: 'src/services/replica/log/replica-log.ts',
-    find: 'this.require(featuresNeededBy(head))',
-    replace: 'void head',
-    tests: ['test/compat/machines.test.ts'],
-  },
-  {
     name: 'machines: trusts the checkpoint of an older release',
     file: 'src/services/replica/log/replica-log.ts',
     find: '!checkpoint.states.features',
     replace: 'false',
-    tests: ['test/compat/map-entries.test.ts'],
+    tests: ['test/compat/old-rules.test.ts'],
   },
 ]

@@ -100,11 +100,4 @@ export const requestMutants = [
     replace: 'writeHeader(frame, CANCEL, id + 1, 0)',
     tests: ['test/sim/requests.test.ts'],
   },
-  {
-    name: 'requests: a caller cancels at a member of 0.8',
-    file: 'src/services/requests/outgoing.ts',
-    find: 'view === null || !hasFeature(view, REQUEST_CANCELS)',
-    replace: 'view === null',
-    tests: ['test/services/requests/signal.test.ts'],
-  },
 ]

@@ -48,20 +48,8 @@ export const shardMutants = [
   departure(
     'calls a leaver graceful that has crashed',
     'src/protocol/membership/agreement/requested-changes.ts',
-    '? promised.filter(rank => this.#leaving.has(rank))',
-    '? [...this.#leaving]',
-  ),
-  departure(
-    'calls a leaver excluded beside an older member',
-    'src/protocol/membership/agreement/departures.ts',
-    ' && !hasFeature(next, PRESENCE)',
-    ' && false',
-  ),
-  meta(
-    'puts metadata into views that an older member passes on',
-    'src/protocol/membership/agreement/next-view.ts',
-    'hasFeature({ features }, PRESENCE)',
-    'true',
+    'graceful = promised.filter(rank => this.#leaving.has(rank))',
+    'graceful = [...this.#leaving]',
   ),
   meta('accepts metadata that changes when it is passed on', 'src/wire/meta.ts', 'encodeMeta(meta) === text && ', ''),
   meta(
@@ -104,12 +92,5 @@ export const shardMutants = [
     find: 'a.tier - b.tier || ',
     replace: '',
     tests: ['test/recipes/shards.test.ts'],
-  },
-  {
-    name: 'workers: balances by load beside an older member',
-    file: 'src/recipes/shards/table.ts',
-    find: ', needs: BY_LOAD',
-    replace: '',
-    tests: ['test/compat/shards.test.ts'],
   },
 ]

@@ -164,7 +164,7 @@ export const stateMutants = [
   {
     name: 'replicas: keeps the tables only where they are used',
     file: 'src/services/replica/built-in.ts',
-    find: 'isTable(name, view) || ',
+    find: 'isTable ?? ',
     replace: '',
     tests: ['test/services/replica/state-directory.test.ts'],
   },

@@ -134,8 +134,8 @@ export const storageMutants = [
     'lets a joiner stop a majority (M4)',
     JOINER,
     'src/protocol/view/majority/laggard-detector.ts',
-    '!hasFeature(this.#view, STORAGE)',
-    'true',
+    'slowMs > 0 && out.read.hasParked(rank)',
+    "members[rank].state === 'awaited' || (slowMs > 0 && out.read.hasParked(rank))",
   ),
   mutant(
     'throttles a majority without a limit (M4)',

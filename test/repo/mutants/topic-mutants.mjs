@@ -54,8 +54,8 @@ export const topicMutants = [
   {
     name: 'topics: only members with a bus keep the retained values',
     file: 'src/services/replica/built-in.ts',
-    find: ' || keptByCoreWith !== undefined ||',
-    replace: ' ||',
+    find: ' ?? isKeptByCore ??',
+    replace: ' ??',
     tests,
   },
   {
@@ -64,13 +64,6 @@ export const topicMutants = [
     find: '    if (attempt.isDetached && hasLostView) this.abandon()\n',
     replace: '',
     tests,
-  },
-  {
-    name: 'topics: retains a value beside an older member',
-    file: 'src/group/state-relay.ts',
-    find: 'hasFeature(this.#replicas.position.view, TOPICS)',
-    replace: 'hasFeature({ features: TOPICS }, TOPICS)',
-    tests: ['test/compat/topics.test.ts'],
   },
   {
     name: 'bus: takes a missing lease for an outage',

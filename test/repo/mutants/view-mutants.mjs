@@ -402,13 +402,6 @@ export const viewMutants = [
     tests: ['test/protocol/scenarios/features.test.ts'],
   },
   {
-    name: 'gives up quorumMin in a merge with an old release',
-    file: 'src/protocol/membership/choice.ts',
-    find: '!s.theirs.substance && s.view.quorumMin > 1',
-    replace: 'false',
-    tests: ['test/protocol/scenarios/features.test.ts'],
-  },
-  {
     name: 'treats a provisional lineage as established',
     file: 'src/protocol/membership/discovery/beacons.ts',
     find: 'installed.view.expect > 0 &&',

@@ -3,7 +3,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { DirectoryLocator } from '../../../src/services/replica/directory/directory-locator.js'
 import { loadRelease } from '../../../src/sim/release.js'
-import { buildRelease, hasRelease, V0_8 } from '../../compat/release.js'
+import { buildRelease, hasRelease } from '../../compat/release.js'
 import { World } from '../../setup/world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
@@ -79,17 +79,21 @@ test('members that come from another lineage list its holders, although they are
   expect(await awaitedAt(world, 'a')).toEqual(['holder'])
 })
 
-test.runIf(hasRelease(V0_8)).each([
+test.runIf(hasRelease()).each([
   ['abc', undefined],
   ['def', undefined],
   ['def', 3],
-])('the holders are remembered if %s run 0.8, with votersMax %s', { tags: 'slow' }, async (older, votersMax) => {
-  const { openGroup } = await loadRelease(buildRelease(V0_8))
-  const world = new World({ seed: 3 }, { votersMax })
-  for (const name of 'abcdef') await world.until(world.spawn(name, {}, older.includes(name) ? openGroup : undefined))
-  await loseHolder(world)
-  for (const name of 'abcd') {
-    await world.leave(name)
-    expect(await awaitedAt(world, 'f')).toEqual(['holder'])
-  }
-})
+])(
+  'the holders are remembered if %s run the previous release, with votersMax %s',
+  { tags: 'slow' },
+  async (older, votersMax) => {
+    const { openGroup } = await loadRelease(buildRelease())
+    const world = new World({ seed: 3 }, { votersMax })
+    for (const name of 'abcdef') await world.until(world.spawn(name, {}, older.includes(name) ? openGroup : undefined))
+    await loseHolder(world)
+    for (const name of 'abcd') {
+      await world.leave(name)
+      expect(await awaitedAt(world, 'f')).toEqual(['holder'])
+    }
+  },
+)

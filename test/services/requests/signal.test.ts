@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import type { Group, JoinOptions } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { hasRelease, importRelease, V0_8 } from '../../compat/release.js'
+import { hasRelease, importRelease } from '../../compat/release.js'
 import { World } from '../../setup/world.js'
 import { allowWarnings, warningsOf } from '../../warnings/warnings.js'
 
@@ -200,22 +200,26 @@ describe('the error of a handler', () => {
   })
 })
 
-test.runIf(hasRelease(V0_8))('members of 0.8 call and respond beside current ones', { tags: 'slow' }, async () => {
-  const { openGroup } = await importRelease<typeof import('tutti')>('tutti', V0_8)
-  const released = await importRelease<typeof import('tutti/bus')>('tutti/bus', V0_8)
-  const current = await sim.member('new')
-  await sim.add('old', {}, openGroup)
-  await sim.runUntil(() => sim.groups.old?.view.members.length === 2)
-  const buses = { new: new TopicBus(current), old: new released.TopicBus(sim.groups.old) }
-  const { dropped } = sim.groups.old.stats()
-  for (const [name, bus] of Object.entries(buses)) {
-    bus.respond(`${name}.slow`, () => sim.sleep(1_000).then(() => name))
-    bus.respond(`${name}.bug`, discountOf)
-  }
-  // Each member's first request has the same number, so a cancellation would fail that of the other one.
-  const replies = [buses.new.request('old.slow', 0, { timeoutMs: 500 }), buses.old.request('new.slow')]
-  expect(await sim.until(Promise.all(replies.map(outcomeOf)))).toEqual(['ERR_TUTTI_TIMEOUT', 'new'])
-  for (const reply of [buses.new.request('old.bug', {}), buses.old.request('new.bug', {})].map(errorOf))
-    expect(await reply).toMatchObject({ code: 'ERR_TUTTI_ANSWER', cause: { name: 'TypeError' } })
-  expect([sim.groups.old.stats().dropped, sim.warnings]).toEqual([dropped, []])
-})
+test.runIf(hasRelease())(
+  'members of the previous release call and respond beside current ones',
+  { tags: 'slow' },
+  async () => {
+    const { openGroup } = await importRelease<typeof import('tutti')>('tutti')
+    const released = await importRelease<typeof import('tutti/bus')>('tutti/bus')
+    const current = await sim.member('new')
+    await sim.add('old', {}, openGroup)
+    await sim.runUntil(() => sim.groups.old?.view.members.length === 2)
+    const buses = { new: new TopicBus(current), old: new released.TopicBus(sim.groups.old) }
+    const { dropped } = sim.groups.old.stats()
+    for (const [name, bus] of Object.entries(buses)) {
+      bus.respond(`${name}.slow`, () => sim.sleep(1_000).then(() => name))
+      bus.respond(`${name}.bug`, discountOf)
+    }
+    // Each member's first request has the same number, so a cancellation would fail that of the other one.
+    const replies = [buses.new.request('old.slow', 0, { timeoutMs: 500 }), buses.old.request('new.slow')]
+    expect(await sim.until(Promise.all(replies.map(outcomeOf)))).toEqual(['ERR_TUTTI_TIMEOUT', 'new'])
+    for (const reply of [buses.new.request('old.bug', {}), buses.old.request('new.bug', {})].map(errorOf))
+      expect(await reply).toMatchObject({ code: 'ERR_TUTTI_ANSWER', cause: { name: 'TypeError' } })
+    expect([sim.groups.old.stats().dropped, sim.warnings]).toEqual([dropped, []])
+  },
+)

@@ -32,7 +32,10 @@ export const command: Command = new Command('npm run drill --')
   .addOption(new Option('--program <name>', 'run only this program').choices(PROGRAMS))
   .option('--seconds <time>', 'about how long the faults of a schedule go on', integerFrom(1), 30)
   .option('--jobs <count>', 'how many schedules run at once', integerFrom(1), 3)
-  .option('--package <source>', 'the commit of a release, a built checkout or a tarball (default: this checkout)')
+  .option(
+    '--package <source>',
+    'the commit of the previous release, a built checkout or a tarball (default: this checkout)',
+  )
   .option('--out <folder>', 'where failed runs keep their files (default: tutti-drill in the temporary folder)')
   .option('--keep', 'keep the files of all runs')
   .option('--list', 'print the schedules instead of running them')

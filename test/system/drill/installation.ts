@@ -4,18 +4,17 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { buildSync } from 'esbuild'
 import { forget, removeAtEnd } from '../../../bench/harness/namespaces/teardown.js'
-import { buildRelease, RELEASES, ROOT } from '../../compat/release.js'
+import { buildRelease, PREVIOUS_RELEASE, ROOT } from '../../compat/release.js'
 
 /** A project that has installed the package, with the programs of the drill. Every user may read it. */
 export class Installation {
   readonly folder = mkdtempSync(join(tmpdir(), 'tutti-drill-project-'))
 
-  /** @param source  the commit of a release, a built checkout, or a tarball */
+  /** @param source  the commit of the previous release, a built checkout, or a tarball */
   constructor(source = ROOT) {
     removeAtEnd(this)
-    const release = RELEASES.find(commit => commit === source)
-    const path = release === undefined ? resolve(source) : buildRelease(release)
-    if (!existsSync(path)) throw new Error(`${source} is neither a path nor one of the releases ${RELEASES.join(', ')}`)
+    const path = source === PREVIOUS_RELEASE ? buildRelease() : resolve(source)
+    if (!existsSync(path)) throw new Error(`${source} is neither a path nor the previous release, ${PREVIOUS_RELEASE}`)
     writeFileSync(join(this.folder, 'package.json'), '{ "private": true }')
     const tarball = statSync(path).isDirectory() ? this.#pack(path) : path
     this.#run('npm', 'install', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund', tarball)
