@@ -33,11 +33,10 @@ export interface Peer extends Member {
   readonly provider: string | null
   /** The member keeps a message log. */
   readonly hasLog: boolean
-  /** Known in views with the feature SHARED_STATE. */
   readonly role?: Role | undefined
   /** The random id of the member's log. Known in logged views with `servers`. */
   readonly seat?: string | undefined
-  /** Present if the member states that option. Known in views with the feature MAJORITY. */
+  /** Present if the member states that option. */
   readonly confirm?: 'majority' | undefined
 }
 
@@ -90,29 +89,30 @@ export interface AgreedView extends View, GroupRules, Seating {
   readonly quorumMin: number
   /** Members from this rank on are followers (topology.ts). Undefined: there is no limit. */
   readonly votersMax?: number | undefined
-  /** The number of voters that the deployment has. Known in views with the feature SEATS, if a member states it. */
+  /** The number of voters that the deployment has. Undefined if no member states it. */
   readonly servers?: number | undefined
   /** The lineage is provisional until it has this many members; 0: it is established. */
   readonly expect: number
-  /** In a minority of `servers`: the id of the last view that was none. Known in views with the feature MINORITIES. */
+  /** In a minority of `servers`: the id of the last view that was none. */
   readonly minoritySince?: number | undefined
-  /** See `weightOf`; this view does not count yet. Known in views with the feature WEIGHT. */
+  /** See `weightOf`; this view does not count yet. */
   readonly weight?: number | undefined
   /** The number of re-forms that count; see `reformsOf`. */
   readonly reforms?: number | undefined
   /** Index of the last message before the latest re-form, until that one counts. */
   readonly reformedAt?: number | undefined
-  /** The lineages that this one continues, from the oldest on. Known with the feature ANCESTRY. */
+  /** The lineages that this one continues, from the oldest on. */
   readonly ancestors?: readonly Ancestor[] | undefined
   /**
    * With logs: the index at which the latest re-form or restore cut the history short. Messages after it may be lost.
-   * Known with the feature ANCESTRY.
    */
   readonly staleAt?: number | undefined
-  /** A message was sent to the group in an earlier view. Known in views with the feature SHARED_STATE. */
+  /** A message was sent to the group in an earlier view. */
   readonly hasMessages?: true | undefined
   /** A member has parked more than its limit, so the window of a new stream is closed until its receivers report. */
   readonly isBacklogged?: true | undefined
-  /** See `isServed`. Known in views with the feature SERVED. */
+  /** The view of a Byzantine group. It never goes onto the wire. */
+  readonly isByzantine?: true | undefined
+  /** See `isServed`. */
   readonly served?: true | undefined
 }

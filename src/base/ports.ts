@@ -152,7 +152,8 @@ export interface NetworkPort {
    * On a network without multicast, `multicast` sends to each of these endpoints. A port may also look for the group on
    * other interfaces while the member is alone.
    * @param packetBytes  the size of a full packet in that view. Default: the port's
-   * @param takesCopies  members with this port's address may get data by unicast, which other multicasts can overtake
+   * @param takesCopies  members with this port's address may get data by unicast, which other multicasts can overtake.
+   *   A Byzantine group does not allow that
    */
   reach(endpoints: readonly Endpoint[], packetBytes?: number, takesCopies?: boolean): void
   /** Sends what the port has copied, then closes the sockets. */

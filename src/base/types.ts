@@ -17,7 +17,7 @@ export type Order = 'fifo' | 'causal' | 'total'
  *
  * 'removed': the members of a Byzantine group removed it, or replaced its key.
  *
- * 'unknown': this member has moved to another lineage without it, or some member runs release 0.2 or older.
+ * 'unknown': this member has moved to another lineage without it.
  */
 export type DepartureReason = 'graceful' | 'excluded' | 'removed' | 'unknown'
 
@@ -63,9 +63,10 @@ export interface ViewEvent {
 /**
  * Why the group excluded a member: it was silent, packets did not reach it although others resent them, its application
  * did not read its messages (`slowMember`), its process or host was paused, or the disk of its log hung or was full. In
- * an 'outage', the member is not the cause: the servers have stopped or restarted.
+ * an 'outage', the member is not the cause: the servers have stopped or restarted. With 'version', it has stepped out
+ * by itself, because another member runs a release that is too old.
  */
-export type ExclusionReason = 'silent' | 'no-progress' | 'slow' | 'paused' | 'disk' | 'outage'
+export type ExclusionReason = 'silent' | 'no-progress' | 'slow' | 'paused' | 'disk' | 'outage' | 'version'
 
 /** The memory of a member's process after its last major garbage collection. */
 export interface MemoryUse {
@@ -212,7 +213,7 @@ export interface MemberReport {
   readonly plaintext?: Plaintext
   /** Present if the disk of the member's log hangs or is full. */
   readonly diskFault?: DiskFault
-  /** Absent before release 0.5, and in a Byzantine group. */
+  /** Absent in a Byzantine group. */
   readonly memory?: MemoryUse
   /** Time of the member's own clock, in milliseconds. Two reports give the rates of the counters between them. */
   readonly atMs: number
@@ -249,7 +250,7 @@ export interface MemberReport {
   readonly seats?: readonly ReportedSeat[]
   /** The id that a seat of the member's log would have. Absent if `seats` is absent, or the member has no log. */
   readonly seat?: string
-  /** The option `servers` of its view, and how many are in that view. Absent without either, and before release 0.5. */
+  /** The option `servers` of its view, and how many are in that view. Absent without either. */
   readonly servers?: { readonly expected: number; readonly present: number }
   /** Present with `confirm: 'majority'`: up to 16 members that lag the most, as in `Stats.lagMs`. */
   readonly laggards?: readonly { readonly rank: number; readonly ms: number }[]

@@ -66,6 +66,7 @@ const EXCLUSIONS: Readonly<Record<ExclusionReason, string>> = {
   paused: 'this process was paused',
   disk: 'your disk failed',
   outage: 'the others have left',
+  version: 'someone runs a release of tutti that is too old',
 }
 
 export function chatCommand(): Command {

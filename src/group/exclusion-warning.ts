@@ -24,6 +24,7 @@ const CAUSES: Readonly<Record<ExclusionReason, readonly [cause: string, remedy: 
   ],
   disk: ['the disk of its log did not answer or was full', 'Repair the disk, or free space there'],
   outage: ['the servers of the group have stopped or restarted', 'If that was not planned, check the servers'],
+  version: ['another member runs a release that is too old', 'Stop that member, or upgrade it'],
   slow: [
     'it read its messages too slowly',
     'Read faster, read in another process, or allow more time with `slowMember`',

@@ -8,6 +8,7 @@ import type { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer } from '../runtime/transfer.js'
 import type { Pending, Waiting } from '../runtime/wait-monitor.js'
 import { mayConfirm } from '../wire/minority.js'
+import { outdatedGroup } from '../wire/release.js'
 import { holdsSeat } from '../wire/seats.js'
 import { awaitsSeat } from '../wire/topology.js'
 import { type AgreedView, headcount, lacksVoters } from '../wire/view-codec.js'
@@ -36,15 +37,9 @@ export function pendingCall(
   )
 }
 
-/**
- * The number of members for which `join` waits. A founder of 0.2 admits a member without a log to its provisional
- * lineage, and the first message of that member would make the empty log a second history.
- */
-export const expectedBy = ({ expect, log, byzantine }: CheckedOptions, view: AgreedView): number => {
-  // The group may have become smaller than the options say.
-  if (byzantine !== undefined) return Math.min(expect, view.members.length)
-  return view.logged && log === undefined ? Math.max(expect, view.expect) : expect
-}
+/** The number of members for which `join` waits. A Byzantine group may have become smaller than the options say. */
+export const expectedBy = ({ expect, byzantine }: CheckedOptions, view: AgreedView): number =>
+  byzantine === undefined ? expect : Math.min(expect, view.members.length)
 
 /**
  * A member with another secret looks like one that is down or behind a firewall, and `reform` would then split the
@@ -284,6 +279,8 @@ function remedyFor(
         'the group refuses this member. If another process has the same `name`, stop it. ' +
         'Otherwise, use the option `log` in the same way as the other members'
       )
+    case 'version':
+      return outdatedGroup(members)
     case 'answers':
       return (
         'the group is there, but its answers do not arrive. Its members may be overloaded, or a firewall may drop ' +

@@ -5,6 +5,7 @@ import type { LogEntry, LogRecord, LogRemains } from '../base/ports.js'
 import { toHex } from '../wire/bytes.js'
 import { tutti } from '../wire/generated/control.js'
 import { decodeSeatId } from '../wire/seats.js'
+import { isComputedWhole } from '../wire/stored-features.js'
 import type { Peer } from '../wire/view-codec.js'
 import { type AgreedView, compareVotes, decodeView } from '../wire/view-codec.js'
 import { firstMessagesOf, messagesHead } from './messages-record.js'
@@ -137,9 +138,11 @@ export class PersistentState {
     const { index, beginIndex = index, trimmedIndex, checkpointIndex } = this.#at
     // A re-formed group continues after the last change in its checkpoint.
     if (beginIndex > (checkpoint.lag ? trimmedIndex : checkpointIndex)) return [trimmedIndex + 1, beginIndex]
-    // A checkpoint that names its release was not received in a transfer, and so follows its messages.
+    // A checkpoint that was not received in a transfer follows its messages.
     const hasRecords = this.#at.beginIndex !== undefined
-    return checkpoint.features && hasRecords && this.index < checkpointIndex ? [index + 1, checkpointIndex] : undefined
+    return isComputedWhole(checkpoint) && hasRecords && this.index < checkpointIndex
+      ? [index + 1, checkpointIndex]
+      : undefined
   }
 
   /** The views since the log was last void. The log has no gap between them. */

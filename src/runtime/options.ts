@@ -11,7 +11,6 @@ import { MEMBERS_MAX as BYZANTINE_MEMBERS_MAX } from '../protocol/byzantine/rost
 import type { EngineConfig } from '../protocol/contract/config.js'
 import type { LoggedKnowledge } from '../protocol/engine/engine.js'
 import { checkKeyring, type Keyring } from '../protocol/seal/keyring.js'
-import { FEATURES } from '../wire/features.js'
 import { groupTagFor } from '../wire/group-name.js'
 import {
   FAILURE_TIMEOUT_MS,
@@ -240,7 +239,6 @@ export function engineConfigOf(
     bytesPerSecondMax,
     rules: { ...options.rules, logged: log !== undefined },
     profile: {
-      features: FEATURES,
       role: roleOf(options),
       quorumMin: options.quorumMin,
       votersMax: options.votersMax,

@@ -20,8 +20,11 @@ export class Stint {
   }
 
   /** @param lineage  the one that the engine has left, unless the member closes */
-  end(lineage = this.view?.lineage): void {
-    invariant(lineage === this.view?.lineage, 'a stint ends once, after its last view and before the next one')
+  end(lineage = this.view?.lineage ?? null): void {
+    invariant(
+      lineage === (this.view?.lineage ?? null),
+      'a stint ends once, after its last view and before the next one',
+    )
     this.#ended.abort()
   }
 }

@@ -12,7 +12,7 @@ export const NAME_CHECK_BYTES = 5
 
 export const groupTagFor = (group: string): number => hash32(new TextEncoder().encode(group))
 
-/** Never 0, which stands for a sender before 0.8. */
+/** Never 0, which stands for none: a process that is too old to send one must still get its refusal. */
 export const nameCheckFor = (group: string): number => createHash('sha256').update(group).digest().readUInt32BE() || 1
 
 export function withNameCheck(body: ControlBody, nameCheck: number): ControlBody {

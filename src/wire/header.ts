@@ -17,7 +17,7 @@ export const NO_FIRST = 0xffff
 export const DATA = 1
 export const TELL = 2
 export const CONTROL = 3
-/** With the feature PARITY_REPAIRS: the XOR of several data packets (parity.ts). */
+/** The XOR of several data packets (parity.ts). */
 export const PARITY = 4
 
 /** Flags. */
@@ -30,11 +30,11 @@ export const SAFE = 2
 export const CHANNEL = 8
 /** DATA, in a view with followers: each member reports once its application has read this packet. */
 export const REPORT_REQUEST = 16
-/** DATA and TELL, with the feature CONGESTION: each receiver reports when this packet arrives, even behind a gap. */
+/** DATA and TELL: each receiver reports when this packet arrives, even behind a gap. */
 export const ARRIVAL_REQUEST = 32
-/** DATA, with the same feature: the packet is part of a larger transfer, so answers to it may be batched. */
+/** DATA: the packet is part of a larger transfer, so answers to it may be batched. */
 export const BULK = 64
-/** DATA, with the feature FEW_REPORTS: its ARRIVAL_REQUEST is for all receivers, and not only the limiting ones. */
+/** DATA: its ARRIVAL_REQUEST is for all receivers, and not only the limiting ones. */
 export const POLL = 128
 
 /** Results of `validateHeader`, as an index of DROP_CAUSES. */

@@ -1,12 +1,12 @@
 import { randomId } from './bytes.js'
 
 /**
- * Every release breaks the last tie between two lineages in favour of the lower id. So an id begins with the time at
- * which its group was founded:
+ * The last tie between two lineages is broken in favour of the lower id. So an id begins with the time at which its
+ * group was founded:
  *
  *     | 6 bits, all set | 34 bits: ticks since 2025 | 24 random bits |
  *
- * The prefix makes 63 of 64 ids of releases before 0.6, which are random, count as older. The ticks wrap around, so a
+ * Old logs have random ids, and the prefix makes 63 of 64 of those count as older. The ticks wrap around, so a
  * host whose clock was never set founds younger lineages than any host with the right time.
  */
 

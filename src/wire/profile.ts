@@ -21,11 +21,10 @@ const ROLES = [undefined, 'witness', 'non-voter'] as const
 export const encodeRole = (role: Role | undefined): number | undefined => ROLES.indexOf(role) || undefined
 export const decodeRole = (role: number | null | undefined): Role | undefined => ROLES[role ?? 0]
 
-/**
- * What a member announces about itself. It repeats this in each promise, because older releases drop it from the views
- * that they pass on.
- */
+/** What a member announces about itself. It repeats this in each promise, because views record only a part of it. */
 export interface Profile {
+  /** See release.ts. */
+  readonly release?: number | undefined
   readonly features: number
   readonly role?: Role | undefined
   /** This and the next three are group-wide options. If one is undefined, the member accepts the group's value. */
@@ -54,9 +53,10 @@ export interface Profile {
 }
 
 export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
-  const { features, role, quorumMin, votersMax, servers, expect, promised, isBacklogged } = profile
+  const { release, features, role, quorumMin, votersMax, servers, expect, promised, isBacklogged } = profile
   const seat = encodeSeatId(profile.seat)
   return {
+    release,
     ...encodeFeatures(features),
     role: encodeRole(role),
     quorumMin,
@@ -75,10 +75,10 @@ export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
   }
 }
 
-/** A release that sends no profile has no features. */
 export function decodeProfile(profile: tutti.Profile.$Properties | null | undefined): Profile {
   const { role, quorumMin, votersMax, servers, expect, seat, promised, backlogged } = profile ?? {}
   return {
+    release: profile?.release || undefined,
     features: decodeFeatures(profile),
     role: decodeRole(role),
     quorumMin: Math.min(quorumMin ?? 0, MEMBERS_MAX) || undefined,

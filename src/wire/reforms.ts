@@ -1,7 +1,7 @@
 import { ancestorsFrom } from './ancestry.js'
 import { type AgreedView, lacksVoters } from './view-codec.js'
 
-/** What a logged view knows of the re-forms in its history. Views with the feature REFORMS pass it on. */
+/** What a logged view knows of the re-forms in its history. */
 export type Reforms = Pick<AgreedView, 'reforms' | 'reformedAt'>
 
 /**

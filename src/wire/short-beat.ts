@@ -1,7 +1,7 @@
 import type { tutti } from './generated/control.js'
 import { distance, FIRST_SEQ, plus } from './seqno.js'
 
-/** The form of a heartbeat with the feature SHORT_PACKETS, in which a member takes about 4 bytes instead of 32. */
+/** The short form of a heartbeat, in which a member takes about 4 bytes instead of 32. */
 
 type Beat = tutti.Beat.$Properties
 

@@ -50,8 +50,6 @@ const decodeChanges = (all: readonly tutti.ReportedChange.$Properties[]): Report
 
 /** The version in package.json, which a bundle cannot read. */
 export const PACKAGE_VERSION = '0.11.0'
-/** The release whose reports have no version. */
-const UNREPORTED_VERSION = '0.1.0'
 
 const COUNTERS: readonly ReportedCounter[] = [
   ...(['messagesIn', 'messagesOut', 'nacksSent', 'nacksSuppressed', 'repairsSent', 'windowClosings'] as const),
@@ -211,7 +209,7 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     incarnation: toHex(incarnation),
     endpoint: { address: endpoint.address, port: endpoint.port },
     ...(meta && { meta }),
-    version: surveyed.version || UNREPORTED_VERSION,
+    version: surveyed.version || 'unknown',
     voter: surveyed.voter ?? null,
     ...(surveyed.sealed && { sealed: true }),
     ...((plaintext === 'send' || plaintext === 'accept') && { plaintext }),

@@ -1,6 +1,6 @@
 /**
- * The times on which members rely in each other. Release 0.3 assumes the same values, so a longer interval or a
- * shorter wait needs a feature flag. test/wire/timing.test.ts states the relations between them.
+ * The times on which members rely in each other. The previous release assumes the same values, so a longer interval or
+ * a shorter wait needs a feature flag. test/wire/timing.test.ts states the relations between them.
  */
 
 /** Interval of status messages. Information that is not urgent waits for the next one. */

@@ -33,13 +33,11 @@ export interface ViewDecision {
   readonly into: string | null
   /** Lineages that members of `next` gave up for this one. */
   readonly merged: readonly string[]
-  /** Ranks in the closing view of the members that leave as requested. Before 0.5, also those with refused ports. */
+  /** Ranks in the closing view of the members that leave as requested. */
   readonly gone: readonly number[]
-  /**
-   * Those of `gone` that leave as requested, and take part in the decision. Known if `next` has the feature PRESENCE.
-   */
+  /** Those of `gone` that take part in the decision. */
   readonly graceful?: readonly number[] | undefined
-  /** How much of the probation had passed at the proposer. Known if both views have seats and the feature TENURE. */
+  /** How much of the probation had passed at the proposer. Known if both views have seats. */
   readonly tenureMs?: number | undefined
 }
 

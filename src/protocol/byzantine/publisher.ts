@@ -202,6 +202,6 @@ export class BatchPublisher {
     )
     const history = { origin: view.lineage, forks: 0, era: 0, replaced: [] }
     const settings = { checkBodies, messageBytesMax, packetBytes, features: 0, quorumMin: 1, expect: 0 }
-    return { ...view, ...this.#numbers, ...rules, ...history, ...settings, tag: 1, members }
+    return { ...view, ...this.#numbers, ...rules, ...history, ...settings, tag: 1, members, isByzantine: true }
   }
 }

@@ -8,7 +8,7 @@ const SHORT_PADDING_BYTES = 128
 
 /** Combines the limits on a stream other than flow control: congestion control and `bytesPerSecondMax`. */
 export class Throttle {
-  /** Null: some receiver runs a release that sends no reports for congestion control. */
+  /** Null: the stream has no receiver but this member. */
   congestion: CongestionControl | null = null
   /** Null: the member has no `bytesPerSecondMax`. */
   readonly allowance: Allowance | null

@@ -5,10 +5,12 @@ import type { StatePort } from '../membership/state-port.js'
 
 type Passed = 'checkBodies' | 'messageBytesMax' | 'rules' | 'persisted' | 'random'
 /** The defaults are those of an ordinary member of this release. */
-type Optional = 'profile' | 'expect' | 'hasPeers'
+type Optional = 'expect' | 'hasPeers'
 
 /** What an engine is told when it is constructed. */
 export interface EngineConfig extends Pick<MembershipOptions, Passed>, Partial<Pick<MembershipOptions, Optional>> {
+  /** Its release and features default to those of this release. */
+  readonly profile?: Partial<MembershipOptions['profile']> | undefined
   readonly group: string
   readonly name: string
   readonly endpoint: Endpoint

@@ -51,7 +51,7 @@ export type EngineEvent =
   | { readonly type: 'report'; readonly report: MemberReport }
   /** Member `rank` has the view with that tag on disk, and the messages up to `index`. */
   | { readonly type: 'stored'; readonly tag: number; readonly rank: number; readonly index: number }
-  /** That member has announced that it responds to requests by topic. Release 0.8 names no prefixes. */
+  /** That member has announced that it responds to requests by topic. No prefixes: any topic. */
   | { readonly type: 'responds'; readonly incarnation: string; readonly prefixes: readonly number[] }
   /** An operator has told this member to leave. */
   | { readonly type: 'removed' }
@@ -91,7 +91,8 @@ export type EngineEvent =
    */
   | {
       readonly type: 'excluded'
-      readonly lineage: string
+      /** Null if this member had no view. */
+      readonly lineage: string | null
       readonly upTo: number
       readonly isKnown: boolean
       readonly isCausalKnown: boolean

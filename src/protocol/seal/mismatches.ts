@@ -1,6 +1,7 @@
 import type { ClockPort } from '../../base/ports.js'
 import type { Endpoint } from '../../base/types.js'
 import { textOf } from '../../wire/endpoints.js'
+import { UPGRADE_ADVICE } from '../../wire/release.js'
 
 /** Another environment can have a group of the same name, and a cloud gives it the addresses of deleted hosts. */
 const ifRelated = (remedy: string): string =>
@@ -26,15 +27,24 @@ const BYZANTINE = {
   roster:
     'has a different byzantine.members or other shared options, so it is ignored. Use the same options at all members',
 }
-const TEXTS = { ...SECRET, ...BYZANTINE }
+const RELEASES = {
+  'too old': `runs a release that is too old to share a group with this member. ${UPGRADE_ADVICE}`,
+  'too new': 'runs a release that is too new to share a group with this member. Upgrade by one release at a time',
+}
+const TEXTS = { ...SECRET, ...BYZANTINE, ...RELEASES }
 const REPEAT_MS = 60_000
 const RECENT_MS = 5_000
 
 export type Mismatch = keyof typeof TEXTS
 
+function codeOf(mismatch: Mismatch): string {
+  if (mismatch in SECRET) return 'TUTTI_SECRET_MISMATCH'
+  return mismatch in BYZANTINE ? 'TUTTI_BYZANTINE_MISMATCH' : 'ERR_TUTTI_VERSION'
+}
+
 /**
- * Warns of processes with this group's name but not its secret, mode or keys. Anyone can cause that, so each cause is
- * reported once a minute.
+ * Warns of processes with this group's name but not its secret, mode, keys or release. Anyone can cause that, so each
+ * cause is reported once a minute.
  */
 export class Mismatches {
   readonly #clock: Pick<ClockPort, 'now'>
@@ -60,7 +70,6 @@ export class Mismatches {
     const cause = mismatch + claim
     if (nowMs < (this.#quietUntilMs.get(cause) ?? nowMs)) return
     this.#quietUntilMs.set(cause, nowMs + REPEAT_MS)
-    const code = mismatch in SECRET ? 'TUTTI_SECRET_MISMATCH' : 'TUTTI_BYZANTINE_MISMATCH'
-    this.#warn(code, `the process at ${textOf(from)}${claim} ${TEXTS[mismatch]}`)
+    this.#warn(codeOf(mismatch), `the process at ${textOf(from)}${claim} ${TEXTS[mismatch]}`)
   }
 }

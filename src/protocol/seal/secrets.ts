@@ -44,7 +44,7 @@ function read(source: unknown): Uint8Array[] {
 }
 
 /**
- * Undefined for binary data. Damaged text is not repaired, because members of 0.2 take all its bytes for the secret.
+ * Undefined for binary data. Damaged text is not repaired, because that would change the key of an existing group.
  */
 function textOf(bytes: Uint8Array): string | undefined {
   const text = decoded(bytes)

@@ -9,8 +9,7 @@ const REMEDIES = {
     'Pass that option, so that checkpoints can replace them',
   explicit: 'The application writes its own checkpoints, so call group.checkpoint more often',
   unserved:
-    'A witness needs the checkpoints of a server, and no server has a newer one. ' +
-    'See the warnings of the servers, and run tutti 0.3 or later at all members',
+    'A witness needs the checkpoints of a server, and no server has a newer one. See the warnings of the servers',
   unread: 'A checkpoint is waiting for the application. Read the messages, and make sure that state.snapshot returns',
   retained: 'A joining member or the application has not finished reading the log. Let that reader continue',
 } as const

@@ -82,7 +82,7 @@ function removeMember(queue: LockQueue, incarnation: string): void {
 
 /**
  * The names of one lock: '42', 42 and 42n. Each has its own queue, and the queue with the lowest token goes first.
- * Sending the text alone would be simpler, but a member of release 0.1 would then hold 42 while this one holds '42'.
+ * Only the text is sent, but old logs have claims under the other spellings.
  */
 export function spellingsOf(name: string): string[] {
   if (typeof name === 'object' || typeof name === 'boolean') return [name]

@@ -75,7 +75,7 @@ function partsOf(
       if (count < keys.length && isRemoved(entries[i])) continue
       if (writer.length >= SLICE_BYTES) yield
       writer.arrayHeader(2)
-      // Release 0.1 accepts the key `undefined`, and could not read its tag.
+      // Old logs can have the key `undefined`, which their snapshots record as null.
       writer.primitive(keys[i] ?? null)
       writeEntry(writer, entries[i], nowMs, owners)
     }

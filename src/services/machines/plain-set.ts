@@ -1,5 +1,5 @@
 // Most changes of a map are a `set` without options. Recognising its bytes saves building and checking an object of
-// arbitrary fields. A member must end up with the same entry either way, because older releases lack this path.
+// arbitrary fields. A member must end up with the same entry either way.
 
 import type { ValueReader } from '../msgpack/reader.js'
 import { readStored, type StoredValue } from './stored-value.js'

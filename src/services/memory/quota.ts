@@ -9,7 +9,6 @@ import { flag, MessageFormat } from '../formats.js'
 import { pack } from '../msgpack/index.js'
 import { refusal } from './budget.js'
 
-/** It needs no feature: older releases discard it, like any channel that they have not opened. */
 export const MEMORY_CHANNEL = 'tutti:memory'
 
 type Notice = readonly ['full', isFull: boolean]

@@ -21,18 +21,6 @@ const TAGS = {
   set: '[object Set]',
 }
 
-export type SummaryResult = string | number
-
-/** The summary of one object. */
-export interface ObjectSummary {
-  readonly result: SummaryResult
-  addPrimitive(value: unknown): void
-  /** Adds another object by its result, or by its distance if it contains this one. */
-  addObject(result: SummaryResult): void
-}
-
-type SummaryClass = new (tag: string) => ObjectSummary
-
 interface Visit {
   readonly cursor: Cursor
   readonly summary: ObjectSummary
@@ -46,29 +34,27 @@ interface Visit {
  * The state must not change between the slices.
  * @param keepsUndefined  whether its snapshot has the fields that are `undefined`
  */
-export function* summarizeGraph(state: unknown, Summary: SummaryClass, keepsUndefined: boolean): Slices<SummaryResult> {
-  const walk = new SummaryWalk(Summary, keepsUndefined)
+export function* summarizeGraph(state: unknown, keepsUndefined: boolean): Slices<number> {
+  const walk = new SummaryWalk(keepsUndefined)
   const { summary } = walk.enter(new Cursor([state], 'array'))
   while (walk.slice()) yield
   return summary.result
 }
 
 class SummaryWalk {
-  readonly #Summary: SummaryClass
   readonly #keepsUndefined: boolean
   readonly #stack: Visit[] = []
   /** The positions of the containers in the stack. */
   readonly #depths = new Map<object, number>()
-  readonly #results = new IdentityTable<SummaryResult>()
+  readonly #results = new IdentityTable<number>()
   #cost = 0
 
-  constructor(Summary: SummaryClass, keepsUndefined: boolean) {
-    this.#Summary = Summary
+  constructor(keepsUndefined: boolean) {
     this.#keepsUndefined = keepsUndefined
   }
 
   enter(cursor: Cursor): Visit {
-    const visit = { cursor, summary: new this.#Summary(TAGS[cursor.kind]), costBefore: this.#cost, closesCycle: false }
+    const visit = { cursor, summary: new ObjectSummary(TAGS[cursor.kind]), costBefore: this.#cost, closesCycle: false }
     this.#depths.set(cursor.container, this.#stack.length)
     this.#stack.push(visit)
     return visit
@@ -112,10 +98,10 @@ class SummaryWalk {
     else throw this.#unencodable('it has hidden contents')
   }
 
-  #resultOfLeaf(leaf: object): SummaryResult {
+  #resultOfLeaf(leaf: object): number {
     const bytes = packState(leaf)
     const cost = Math.ceil(bytes.length / VALUE_LENGTH)
-    const summary = new this.#Summary(Object.prototype.toString.call(leaf))
+    const summary = new ObjectSummary(Object.prototype.toString.call(leaf))
     summary.addPrimitive(createHash('sha256').update(bytes).digest('base64'))
     this.#cost += cost
     if (cost >= REMEMBERED_COST_MIN) this.#results.add(leaf, summary.result)
@@ -137,8 +123,8 @@ class SummaryWalk {
 
 const FLOAT = new DataView(new ArrayBuffer(8))
 
-/** A hash of 53 bits. It finds accidents, not forgeries. */
-export class HashSummary implements ObjectSummary {
+/** The summary of one object: a hash of 53 bits. It finds accidents, not forgeries. */
+class ObjectSummary {
   #low = 1
   #high = 2
 
@@ -156,7 +142,8 @@ export class HashSummary implements ObjectSummary {
     this.#text(String(value))
   }
 
-  addObject(result: SummaryResult): void {
+  /** Adds another object by its result, or by its distance if it contains this one. */
+  addObject(result: number | string): void {
     this.#word(-3)
     this.addPrimitive(result)
   }

@@ -2,7 +2,7 @@
 // the order in which they are written, and a further reference to one is its number. A chain of them can be longer
 // than the stack, so a container at the greatest depth is written empty, and its contents follow the root value.
 //
-// A tree needs neither, and has the bytes that earlier releases read.
+// A tree needs neither, and has the same bytes as any other value.
 
 import { types } from 'node:util'
 import { TuttiError } from '../../base/errors.js'

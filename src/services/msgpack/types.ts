@@ -1,12 +1,11 @@
-// Values are MessagePack, with extension types for maps, sets and buffers. Release 0.1 returns an unknown extension
-// type to the application as if it were data, but fails on a map whose key is neither a string nor a number. So every
-// later type is a *tagged value*, a map with one such key:
+// Values are MessagePack, with extension types for maps, sets and buffers. Every other type is a *tagged value*.
+// That is a map with one key, which is neither a string nor a number:
 //
 //   81  d4 04 <tag>  <bin>
 
 export const Extension = { date: -1, map: 1, set: 2, buffer: 3, tag: 4 } as const
 
-/** MessagePack never uses this code, so earlier releases fail on whatever begins with it. */
+/** MessagePack never uses this code, so no value begins with it. */
 export const RESERVED = 0xc1
 
 export const Tag = {

@@ -7,7 +7,7 @@ export type Epoch = readonly [id: string, after: number]
  */
 export interface Version {
   readonly epochs: readonly Epoch[]
-  /** The number of changes. In a group with logs or with members of 0.1: the index of the last one. */
+  /** The number of changes. In a group with logs: the index of the last one. */
   readonly count: number
 }
 

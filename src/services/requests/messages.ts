@@ -10,7 +10,7 @@ export const REPLY = 1
 export const NO_LISTENER = 2
 export const FAILED = 3
 export const FOR_RESPONDER = 4
-/** The caller of a responder no longer waits. Only in views with REQUEST_CANCELS: older releases read it as FAILED. */
+/** The caller of a responder no longer waits. */
 export const CANCEL = 5
 
 /**

@@ -8,12 +8,7 @@ export const LOG_CHANNEL = 'tutti:history'
 export type LogRequest =
   /**
    * The joiner needs the log after the last view and message of its own. Its newest checkpoint ends with message
-   * `saved`.
-   */
-  | ['after', lineage: string, view: number, index: number, saved: number]
-  /**
-   * The same with the tag of that view, because a group that was restored from copies uses its id again. Only in views
-   * with LOG_UPKEEP.
+   * `saved`. The view's tag is needed because a group that was restored from copies uses a view's id again.
    */
   | ['since', lineage: string, view: number, index: number, saved: number, tag: number]
   /** The joiner has dropped messages that came while it received the log: those after index `after`, up to `upTo`. */
@@ -34,16 +29,12 @@ export type LogTransferMessage =
   | ['part', part: Uint8Array]
   | ['records', records: readonly [type: number, body: Uint8Array][]]
   | ['end']
-  /**
-   * A piece of an encoded message that exceeds the group's limit; an empty one follows the last. Only in views with
-   * SHARED_STATE.
-   */
+  /** A piece of an encoded message that exceeds the group's limit; an empty one follows the last. */
   | ['fragment', piece: Uint8Array]
   /** The sender cannot send its log. */
   | ['failed', why: string]
 
 export const FORMAT = new MessageFormat<LogTransferMessage>({
-  after: [text, number, number, number],
   since: [text, number, number, number, number],
   more: [number, number],
   views: [listOf(tupleOf(number, number))],

@@ -16,7 +16,6 @@ interface Joiner {
   readonly boundary: number
   /** Allows the log to be trimmed again. */
   readonly release: () => void
-  hasAsked: boolean
 }
 
 export interface LogSenderHost {
@@ -65,7 +64,7 @@ export class LogSender {
     }
     for (const joiner of joiners) {
       if (this.#joiners.has(joiner)) continue
-      this.#joiners.set(joiner, { boundary, release: this.#journal.retain('records'), hasAsked: false })
+      this.#joiners.set(joiner, { boundary, release: this.#journal.retain('records') })
       for (const request of this.#early.take(joiner)) this.onRequest(joiner, request)
     }
   }
@@ -73,14 +72,11 @@ export class LogSender {
   onRequest(by: string, request: LogRequest): void {
     const joiner = this.#joiners.get(by)
     if (joiner === undefined) {
-      if (request[0] !== 'more') this.#early.replace(by, request)
+      if (request[0] === 'since') this.#early.replace(by, request)
       return
     }
-    // Before 0.4: the request of a joiner's earlier incarnation can precede its own. It would mix up the two answers.
-    if (request[0] !== 'more' && joiner.hasAsked) return
-    joiner.hasAsked = true
     const link = this.#host.link(by, () => this.#joiners.get(by) === joiner)
-    const given = request[0] !== 'more' ? this.#give(link, joiner.boundary, request) : this.#giveMore(link, request)
+    const given = request[0] === 'since' ? this.#give(link, joiner.boundary, request) : this.#giveMore(link, request)
     this.#giving++
     given.catch(this.#host.onError).finally(() => this.#giving--)
   }
@@ -89,14 +85,12 @@ export class LogSender {
   async #give(
     to: LogLink,
     boundary: number,
-    [, lineage, id, index, saved, tag]: Exclude<LogRequest, ['more', ...unknown[]]>,
+    [, lineage, id, index, saved, tag]: Extract<LogRequest, ['since', ...unknown[]]>,
   ): Promise<void> {
     const { persisted } = this.#journal
     const views = persisted.validViews
-    const at = views.findIndex(
-      ({ view }) => view.lineage === lineage && view.id === id && view.tag === (tag ?? view.tag),
-    )
-    if (at < 0 && tag !== undefined && index > 0) await to.send(['views', marksOf(views)])
+    const at = views.findIndex(({ view }) => view.lineage === lineage && view.id === id && view.tag === tag)
+    if (at < 0 && index > 0) await to.send(['views', marksOf(views)])
     // The joiner may have messages at the end of its last view that the group lacks.
     const common = at < 0 ? 0 : Math.min(index, views[at + 1]?.index ?? persisted.index)
     // The joiner's log is void if its checkpoint has such messages, or if the next ones are gone here.

@@ -10,6 +10,7 @@ import type { Sightings } from '../sightings.js'
  * - 'members': the group is provisional, and this member could not vote in it.
  * - 'name': a member of the same name seems to be alive.
  * - 'refused': a process that was not in the last view of this member has refused it.
+ * - 'version': the group has a member of a release that is too old, which is one of `members`.
  * - 'answers': packets of the group arrive, but no answer to the request does.
  * - 'multicast': the group excluded this member because it received no multicast, and it still receives none.
  * - 'network': the group excluded this member for its broken link to `members`, which still do not answer.
@@ -25,6 +26,7 @@ export type JoinBlockerReason =
   | 'members'
   | 'name'
   | 'refused'
+  | 'version'
   | 'answers'
   | 'multicast'
   | 'network'

@@ -29,7 +29,7 @@ export class WitnessFounding {
     if (isCandidate && incarnation !== this.#self) this.#heard.set(member.name!, { incarnation, atMs: nowMs })
   }
 
-  /** The lowest incarnation goes first. The others follow, because that one may not hear them, or run tutti 0.4. */
+  /** The lowest incarnation goes first. The others follow, because that one may not hear them. */
   pollFounding(nowMs: number): boolean {
     const others = [...this.#heard.values()].filter(({ atMs }) => nowMs - atMs < PRESENT_MS)
     const isComplete = others.length + 1 >= this.#servers

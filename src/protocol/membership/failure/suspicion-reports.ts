@@ -177,7 +177,7 @@ export class SuspicionReports {
     return this.#needsDeaf ? unreachable : all
   }
 
-  /** Returns whether this member asks to be excluded for its disk. It reports itself as slow, which 0.2 acts on too. */
+  /** Returns whether this member asks to be excluded for its disk. It does so by reporting itself as slow. */
   #watchDisk(nowMs: number): boolean {
     const disk = this.#disks.own
     if (disk !== this.#disk) {
@@ -192,8 +192,8 @@ export class SuspicionReports {
   }
 
   /**
-   * Excludes a member at an operator's request, by reporting it as slow until the view ends. Every release acts on a
-   * single such report.
+   * Excludes a member at an operator's request, by reporting it as slow until the view ends. A single such report is
+   * enough.
    */
   remove(rank: number): void {
     this.#removed.add(rank)

@@ -8,9 +8,9 @@ import { type AgreedView, headcount } from '../../../wire/view-codec.js'
  * logged messages wins before precedence is asked: see MEETING in choice.ts.)
  *
  * Each side compares the two claims on its own. So for two different lineages, exactly one of `precedes(a, b)` and
- * `precedes(b, a)` must hold, also if the sides run different releases. Otherwise both would end, or neither. That is
- * why a criterion counts only if both claims carry it, and why the id breaks the last tie. The price is that precedence
- * is not always transitive among three lineages.
+ * `precedes(b, a)` must hold. Otherwise both would end, or neither. That is why a criterion counts only if both claims
+ * carry it, and why the id breaks the last tie. The price is that precedence is not always transitive among three
+ * lineages.
  *
  * The first difference decides, so the criteria go from what applications were promised to mere guesses. The winner:
  * 1. Is not provisional. Nobody has relied on a provisional lineage.
@@ -29,10 +29,7 @@ import { type AgreedView, headcount } from '../../../wire/view-codec.js'
  * Criteria 3 to 5 and 9 apply only without logs. See docs/internals/membership.md, "Precedence".
  */
 
-/**
- * A provisional lineage claims this many forks in its beacons. It therefore loses against every established one, even
- * under the rules of a release that has no provisional lineages.
- */
+/** A provisional lineage claims this many forks in its beacons. */
 export const PROVISIONAL_FORKS = 0xffffffff
 
 /** What a beacon says about its lineage. */
@@ -41,7 +38,7 @@ export interface LineageClaim {
   /** The first lineage of its history. Survivors and forks keep the origin, whereas a new group has its own. */
   readonly origin: string
   readonly forks: number
-  /** The history, voters and weight by which lineages are ranked. Absent if the lineage has members of 0.1. */
+  /** The history, voters and weight by which lineages are ranked. */
   readonly substance?: tutti.Substance.$Properties | null | undefined
 }
 
@@ -89,18 +86,18 @@ function compareLastQuorum(a: LineageClaim, b: LineageClaim): number {
 
 /**
  * Two lineages that continue one parent are equally old, and the one that continues from the later view has more of its
- * changes. Older releases do not send that view, and then both sides compare only the ids.
+ * changes. A lineage that continues none reports no such view.
  */
 function compareParentViews(a: LineageClaim, b: LineageClaim): number {
   const [ours, theirs] = [a, b].map(({ substance }) => substance?.parentView)
   return ours == null || theirs == null || foundingOf(a.lineage) !== foundingOf(b.lineage) ? 0 : ours - theirs
 }
 
-/** Compares the numbers of re-forms. A lineage without logs, or with members of an older release, reports none. */
+/** Compares the numbers of re-forms. A lineage without logs reports none. */
 const compareReforms = (a: number | null | undefined, b: number | null | undefined): number =>
   a == null || b == null ? 0 : a - b
 
-/** Whether both beacons carry a weight. Older releases send none, and both sides must apply the same rule. */
+/** Whether both beacons carry a weight. A lineage with logs has none, and both sides must apply the same rule. */
 const haveWeights = (a: LineageClaim, b: LineageClaim): boolean =>
   a.substance?.weight != null && b.substance?.weight != null
 

@@ -39,7 +39,7 @@ export function announcedLogOf(message: tutti.Revive.$Properties, from: Endpoint
   if (view === undefined || incarnation?.length !== 8 || !Number.isSafeInteger(index ?? 0)) return undefined
   const { address, port } = message
   const [claimed, profile] = [peerOf(message.member), decodeProfile(message.profile)]
-  const isValid = claimed?.incarnation === toHex(incarnation)
+  if (claimed?.incarnation !== toHex(incarnation)) return undefined
   const value = decodeView(next)
   const vote = value === undefined ? null : { ballot: voted ?? 0, value }
   return {
@@ -49,8 +49,8 @@ export function announcedLogOf(message: tutti.Revive.$Properties, from: Endpoint
     index: index ?? 0,
     promised: promised ?? 0,
     vote,
-    seat: isValid ? profile.seat : undefined,
-    peer: isValid ? { ...claimed, endpoint: { address: from.address, port: from.port } } : undefined,
+    seat: profile.seat,
+    peer: { ...claimed, endpoint: { address: from.address, port: from.port } },
     profile,
     askedFrom: endpointIn({ address, port }),
   }

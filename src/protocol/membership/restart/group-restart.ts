@@ -5,7 +5,7 @@ import type { ControlBody } from '../../../wire/control-codec.js'
 import { tutti } from '../../../wire/generated/control.js'
 import { encodeProfile } from '../../../wire/profile.js'
 import { holdsSeat } from '../../../wire/seats.js'
-import { type AgreedView, compareViews, decodeView, encodeView, identityOf } from '../../../wire/view-codec.js'
+import { type AgreedView, decodeView, encodeView, identityOf } from '../../../wire/view-codec.js'
 import type { Vote } from '../../paxos/acceptor.js'
 import { type Ballot, ballotOf, roundOf } from '../../paxos/ballot.js'
 import { choose, RESTARTING } from '../choice.js'
@@ -265,14 +265,10 @@ export class GroupRestart {
     return votes.has(this.#self.incarnation) && isRestartQuorum(voted, promised)
   }
 
-  #onPrepare(ballot: Ballot, { incarnation, seat, view }: AnnouncedLog, from: Endpoint): void {
-    const self = this.#self
-    // A release without seats would count the wrong quorum.
-    const isMisread = seat === undefined && compareViews(view, self.view) <= 0
-    if (self.view.seats !== undefined && isMisread) return
+  #onPrepare(ballot: Ballot, { incarnation }: AnnouncedLog, from: Endpoint): void {
     const granted = this.#granted
     const isRepeated = granted !== null && granted.ballot === ballot && granted.to === incarnation
-    if (ballot <= highestBallot(self) && !isRepeated) return
+    if (ballot <= highestBallot(this.#self) && !isRepeated) return
     this.#granted = { ballot, to: incarnation }
     this.#enter(WAITING)
     this.#storeAndAnswer(from, Step.PROMISE, ballot, this.#vote)

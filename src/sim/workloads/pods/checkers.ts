@@ -19,6 +19,7 @@ function isTrue({ process, atMs, reason }: PodExclusion, history: JudgedPods): b
     slow: false,
     disk: false,
     'no-progress': false,
+    version: false,
   }
   return causes[reason]
 }
