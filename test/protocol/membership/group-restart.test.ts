@@ -6,7 +6,7 @@ import { Sightings } from '../../../src/protocol/membership/sightings.js'
 import { ballotOf } from '../../../src/protocol/paxos/ballot.js'
 import { fromHex } from '../../../src/wire/bytes.js'
 import { tutti } from '../../../src/wire/generated/control.js'
-import { type AgreedView, compareViews, encodeView } from '../../../src/wire/view-codec.js'
+import { type AgreedView, compareViews, encodeView, identityOf } from '../../../src/wire/view-codec.js'
 import { incarnationOf, installed, peerOf, standingOf, viewOf, voted } from './views.js'
 
 type Revive = tutti.Revive.$Properties
@@ -49,6 +49,7 @@ function restart(logs: Record<string, LogEntry[]>, forged: Revive[] = []): Agree
 
 const messageOf = (life: string, fields: Revive): Revive => ({
   incarnation: fromHex(incarnationOf(life)),
+  member: identityOf(peerOf(life)),
   view: encodeView(THREE),
   ...fields,
 })
