@@ -21,6 +21,7 @@ const BELOW_RUNTIME = [
  * import:
  * - `layers`: these other layers
  * - `api`: the package's entry points, as its users do
+ * - `bench`: the modules of the benchmarks
  * - `node`: these modules of Node.js, or all of them
  * - `packages`: these dependencies
  */
@@ -268,9 +269,10 @@ const LAYERS = {
       'services/replica/messages',
       'services/replica/writes/request',
       'wire/channel-tags',
-      'sim/diagram',
+      'sim',
     ],
     api: true,
+    bench: true,
     node: true,
     packages: ['commander', 'lru-cache', 'pino'],
   },
@@ -290,13 +292,14 @@ const inLayers = names => `^src/(base/|protocol/|)(${names.map(folderOf).join('|
 
 const [GROUP, CHANNEL] = ['src/group/group.ts', 'src/group/channel.ts'].map(exactly)
 
-const layerRules = Object.entries(LAYERS).map(([name, { layers = [], api, node = [], packages = [] }]) => ({
+const layerRules = Object.entries(LAYERS).map(([name, { layers = [], api, bench, node = [], packages = [] }]) => ({
   name: `layer-${name}`,
   from: { path: inLayers([name]) },
   to: {
     pathNot: [
       inLayers([name, ...layers]),
       ...(api ? entryPoints.map(exactly) : []),
+      ...(bench ? ['^bench/'] : []),
       ...(node === true ? [] : node.map(exactly)),
       ...packages.map(name => `node_modules/${name}/`),
     ],

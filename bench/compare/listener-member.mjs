@@ -1,4 +1,4 @@
-// A member process that sends and reads at full rate. It uses only the public API, so it runs on every release.
+// A member process that sends and reads at full rate. It uses only the public API, so it runs on any build.
 import { once } from 'node:events'
 import { createRequire } from 'node:module'
 import { setImmediate as nextTurn } from 'node:timers/promises'

@@ -4,7 +4,7 @@ import type { join } from 'tutti'
 import { distFile } from '../../src/base/package-files.js'
 
 /**
- * Imports `join` as an application does, so the caller runs on every release.
+ * Imports `join` as an application does, so the caller runs on any build.
  * @param dir  the directory of another build's package.json. Default: this build
  */
 export async function importJoin(dir: string | undefined): Promise<typeof join> {

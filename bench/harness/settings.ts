@@ -10,19 +10,8 @@ import type { LogOptions, Order, Stats } from 'tutti'
  */
 export type Program = 'batch' | 'message' | 'iterator' | 'awaited'
 
-/** @deprecated Use `Program`. */
-export type Api = 'batch' | 'message'
-
-/** @deprecated The default program is always `batch`. */
-export const HEADLINE_API: Api = 'batch'
-
-export interface ApiOption {
-  /** @deprecated The listener that receives the messages, by default `batch`. `runW0` compares all programs. */
-  readonly api?: Api
-}
-
 /** The delivery guarantees and the program of a run. */
-export interface Way extends ApiOption {
+export interface Way {
   readonly order: Order
   readonly safe: boolean
   /** Default `batch`. */
@@ -47,7 +36,7 @@ export interface Way extends ApiOption {
   readonly isText?: boolean
 }
 
-export const programOf = ({ program, api }: Way): Program => program ?? api ?? 'batch'
+export const programOf = ({ program }: Way): Program => program ?? 'batch'
 
 export interface Shape {
   readonly members: number

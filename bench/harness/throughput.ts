@@ -4,7 +4,7 @@ import { runCeiling } from '../ceiling/ceiling.js'
 import { mediansOf, type ThroughputFigures } from './figures.js'
 import { Forked } from './forked.js'
 import { freeGroup } from './ports.js'
-import type { Api, RunSettings, Sample, Shape, Way } from './settings.js'
+import type { RunSettings, Sample, Shape, Way } from './settings.js'
 
 /** After this time at full rate, V8 has optimized the code of four members on two cores, and their rate is steady. */
 export const PLATEAU_SECONDS = 10
@@ -34,8 +34,6 @@ export interface ThroughputOptions extends Periods {
 /** Throughput with one delivery guarantee at one message size. */
 export interface WorkloadResult extends Shape, Way {
   readonly workload: 'W1' | 'W2' | 'one to one'
-  /** @deprecated The listener that received the messages. */
-  readonly api: Api
   /** Medians of all runs. */
   readonly tutti: ThroughputFigures
   readonly ceiling: ThroughputFigures
@@ -59,8 +57,7 @@ export interface Hosts {
   launcher(i: number): readonly string[]
 }
 
-export const nameOf = ({ order, safe, api }: Way): string =>
-  `${order}${safe ? ', safe' : ''}${api === 'message' ? ', message listener' : ''}`
+export const nameOf = ({ order, safe }: Way): string => `${order}${safe ? ', safe' : ''}`
 
 /**
  * Runs the ceiling and all `ways` in turn. The speed of a shared machine changes from minute to minute, so that only
@@ -85,14 +82,13 @@ export async function runInTurn(
   }
   const ceiling = mediansOf(ceilings)
   return ways.map((way, w) => {
-    const fifo = mediansOf(runs[ways.findIndex(({ order, safe, api }) => order === 'fifo' && !safe && api === way.api)])
+    const fifo = mediansOf(runs[ways.findIndex(({ order, safe }) => order === 'fifo' && !safe)])
     const tutti = mediansOf(runs[w])
     return {
       workload,
       ...shape,
       trains,
       ...way,
-      api: way.api ?? 'batch',
       tutti,
       ceiling,
       ratio: tutti.messagesPerSecond / ceiling.messagesPerSecond,

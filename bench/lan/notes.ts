@@ -4,9 +4,9 @@ import type { LanFigures } from './meter.js'
 export type LanNote =
   /**
    * From the senior member, once all are there: their names, senders first. The incarnations keep out a later process
-   * with the same name, which finds this note in the log. Releases before 0.10 send none.
+   * with the same name, which finds this note in the log.
    */
-  | { readonly kind: 'start'; readonly names: readonly string[]; readonly incarnations?: readonly string[] }
+  | { readonly kind: 'start'; readonly names: readonly string[]; readonly incarnations: readonly string[] }
   /** To a process that joins afterwards. */
   | { readonly kind: 'late' }
   /** `bytes`: what its sender has sent to each member since its last ping. */

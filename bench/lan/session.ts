@@ -162,8 +162,7 @@ export class LanSession {
       case 'start':
       case 'late':
         if (this.#phase !== 'gathering') return
-        if (note.kind === 'start' && (note.incarnations?.includes(incarnation) ?? note.names.includes(name)))
-          return this.#start(note.names)
+        if (note.kind === 'start' && note.incarnations.includes(incarnation)) return this.#start(note.names)
         return this.abort(new Error(`${from.name} is in a run that has begun: wait for its end, or use another --port`))
       case 'ping':
         if (from.name !== name) this.#bytesIn += note.bytes

@@ -90,21 +90,14 @@ export async function simulateLinks(scenario: LinkScenario, options: SimulatedLi
   })
 }
 
-/** The options of `join` that a scenario needs, and that another build lacks. */
-export function optionsLacking(scenario: LinkScenario, release: Release): string[] {
-  return Object.keys(optionsOf(scenario, 0)).filter(name => release.lacks?.has(name))
-}
-
 function optionsOf(scenario: LinkScenario, rank: number): JoinOptions & { name: string } {
   const names = ranksBelow(scenario.members).map(memberName)
   // In the simulator, any text stands for a pair of keys.
   const keys = { key: names[rank], members: Object.fromEntries(names.map(name => [name, name])) }
   const byzantine = scenario.mode === 'byzantine' ? keys : undefined
-  // The simulated network finds the members itself, so any address will do. Release 0.1 demands a port.
+  // The simulated network finds the members itself, so any address will do.
   const peers = scenario.hasPeers ? ['10.0.0.1:7470'] : undefined
-  // A release refuses the options that it does not know, even if they are undefined.
-  const given = Object.entries({ ...joinOptionsOf(scenario, rank), byzantine, peers, logger: QUIET })
-  return { ...Object.fromEntries(given.filter(([, value]) => value !== undefined)), name: names[rank] }
+  return { ...joinOptionsOf(scenario, rank), byzantine, peers, logger: QUIET }
 }
 
 function simulationOf(scenario: LinkScenario, { seed, path }: SimulatedLinkOptions): Simulation {

@@ -4,10 +4,10 @@ import { runEcho } from '../harness/echo.js'
 import { type Latency, latencyOf, median } from '../harness/figures.js'
 import { Forked } from '../harness/forked.js'
 import { freeGroup } from '../harness/ports.js'
-import type { ApiOption, LatencyCommand, LatencyReply } from '../harness/settings.js'
+import type { LatencyCommand, LatencyReply } from '../harness/settings.js'
 import { type Periods, runTutti } from '../harness/throughput.js'
 
-export interface LatencyOptions extends Periods, ApiOption {
+export interface LatencyOptions extends Periods {
   readonly members?: number
   /** Size of the messages that make up the load. Default 1,000. */
   readonly bytes?: number
@@ -57,11 +57,11 @@ export async function runW3(options: LatencyOptions = {}): Promise<LatencyResult
   rejectUnknownOptions(
     'runW3',
     options,
-    new Set(['members', 'bytes', 'samples', 'api', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),
+    new Set(['members', 'bytes', 'samples', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),
   )
   const { members = 4, bytes = 1000, samples = 5000, repetitions = 3, onRun } = options
   const shape = { members, senders: members, bytes, trains: true }
-  const way = { order: 'total', safe: false, api: options.api } as const
+  const way = { order: 'total', safe: false } as const
   const echoes: Latency[] = []
   const maxima: number[] = []
   const runs = LOADS.map((): Run[] => [])
@@ -94,7 +94,15 @@ export async function runW3(options: LatencyOptions = {}): Promise<LatencyResult
 
 /** The same without load, in one run. */
 export async function idleLatency(members: number, samples: number): Promise<Latency> {
-  const settings = { members, senders: members, bytes: 1000, trains: true, order: 'total', safe: false, api: 'message' }
+  const settings = {
+    members,
+    senders: members,
+    bytes: 1000,
+    trains: true,
+    order: 'total',
+    safe: false,
+    program: 'message',
+  }
   const group = new LatencyGroup({ ...settings, ...freeGroup(), interface: '127.0.0.1' }, members)
   try {
     await group.assembled()

@@ -2,10 +2,10 @@ import { rejectUnknownOptions } from '../../src/base/unknown-options.js'
 import { mediansOf, type ThroughputFigures } from '../harness/figures.js'
 import { whyNoNamespaces } from '../harness/namespaces/availability.js'
 import { Lan } from '../harness/namespaces/lan.js'
-import type { Api, ApiOption, Way } from '../harness/settings.js'
+import type { Way } from '../harness/settings.js'
 import { nameOf, type Periods, runTutti } from '../harness/throughput.js'
 
-export interface LossOptions extends Periods, ApiOption {
+export interface LossOptions extends Periods {
   readonly members?: number
   /** Default 1,000. */
   readonly bytes?: number
@@ -19,8 +19,6 @@ export interface LossOptions extends Periods, ApiOption {
 
 /** Goodput of one order at one rate of loss. */
 export interface LossPoint extends Way {
-  /** @deprecated The listener that received the messages. */
-  readonly api: Api
   readonly lossPercent: number
   /** Medians of all runs. */
   readonly tutti: ThroughputFigures
@@ -47,16 +45,16 @@ export async function runW5(options: LossOptions = {}): Promise<LossResult | { r
   rejectUnknownOptions(
     'runW5',
     options,
-    new Set(['members', 'bytes', 'lossPercents', 'api', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),
+    new Set(['members', 'bytes', 'lossPercents', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),
   )
   const skipped = whyNoNamespaces()
   if (skipped !== undefined) return { skipped }
   const { members = 4, bytes = 1000, lossPercents = [0, 1, 5, 10] } = options
-  const { repetitions = 3, api, onRun } = options
+  const { repetitions = 3, onRun } = options
   const shape = { members, senders: members, bytes, trains: true }
   const ways: Way[] = [
-    { order: 'fifo', safe: false, api },
-    { order: 'total', safe: false, api },
+    { order: 'fifo', safe: false },
+    { order: 'total', safe: false },
   ]
   const cells = lossPercents.flatMap(lossPercent => ways.map(way => new Cell(lossPercent, way)))
   for (let i = 0; i < repetitions; i++) {
@@ -107,7 +105,6 @@ class Cell {
     return {
       lossPercent: this.lossPercent,
       ...this.way,
-      api: this.way.api ?? 'batch',
       tutti,
       ofLossless: tutti.messagesPerSecond / mediansOf(lossless.#runs).messagesPerSecond,
       dropped: { packets: this.#packets, bytesMean: this.#packets === 0 ? 0 : this.#bytes / this.#packets },

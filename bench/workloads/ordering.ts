@@ -1,8 +1,8 @@
 import { rejectUnknownOptions } from '../../src/base/unknown-options.js'
-import type { ApiOption, Way } from '../harness/settings.js'
+import type { Way } from '../harness/settings.js'
 import { runInTurn, type ThroughputOptions, type WorkloadResult } from '../harness/throughput.js'
 
-export interface W2Options extends ThroughputOptions, ApiOption {
+export interface W2Options extends ThroughputOptions {
   /** Size of a message. */
   readonly bytes: number
   readonly members?: number
@@ -20,9 +20,8 @@ export async function runW2(options: W2Options): Promise<WorkloadResult[]> {
   rejectUnknownOptions(
     'runW2',
     options,
-    new Set(['bytes', 'members', 'trains', 'api', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),
+    new Set(['bytes', 'members', 'trains', 'seconds', 'warmUpSeconds', 'repetitions', 'onRun']),
   )
-  const { members = 4, bytes, api } = options
-  const ways = WAYS.map(way => ({ ...way, api }))
-  return runInTurn('W2', { members, senders: members, bytes }, ways, options)
+  const { members = 4, bytes } = options
+  return runInTurn('W2', { members, senders: members, bytes }, WAYS, options)
 }

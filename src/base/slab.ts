@@ -28,11 +28,6 @@ export class Slab {
     this.#holds += times
   }
 
-  /** @deprecated Use `hold` without a `release`: the slab never returns to its pool. */
-  keep(): void {
-    this.hold()
-  }
-
   release(): void {
     invariant(this.#holds > 0, 'a slab is released once for each hold')
     if (--this.#holds === 0) this.#pool?.put(this)

@@ -2,65 +2,20 @@ import { randomInt } from 'node:crypto'
 import { readFile, writeFile } from 'node:fs/promises'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { type Order, TuttiError } from 'tutti'
-import {
-  type ByzantineWorkloadOptions,
-  backpressureWorkload,
-  byzantineWorkload,
-  callsWorkload,
-  checkers,
-  checkTrace,
-  entriesWorkload,
-  FAULT_KINDS,
-  type FaultKind,
-  LARGE_GROUP_FAULT_KINDS,
-  type LastFaults,
-  LINK_FAULT_KINDS,
-  loadRelease,
-  machinesWorkload,
-  messageWorkload,
-  ORDERS,
-  outagesWorkload,
-  parseTrace,
-  podsWorkload,
-  recoveryWorkload,
-  replayOf,
-  requestsWorkload,
-  runWorkload,
-  type ScheduleOptions,
-  shardsWorkload,
-  stateWorkload,
-  steadyWorkload,
-  streamsWorkload,
-  topicsWorkload,
-  transactionsWorkload,
-  type Verdict,
-  type Verdicts,
-  type Violation,
-  type Workload,
-} from 'tutti/sim'
+import { checkers, checkTrace, parseTrace, type Violation } from 'tutti/sim'
 import { columns } from '../base/columns.js'
+import type { LastFaults } from '../sim/account/last-faults.js'
+import { LINK_FAULT_KINDS } from '../sim/congestion.js'
+import { ORDERS } from '../sim/order-mix.js'
+import { loadRelease } from '../sim/release.js'
+import { runWorkload, type Verdict, type Verdicts, type Workload } from '../sim/workload.js'
+import { WORKLOAD_OF } from '../sim/workloads/index.js'
+import { replayOf } from '../sim/workloads/messages/campaign.js'
+import { FAULT_KINDS, type FaultKind, LARGE_GROUP_FAULT_KINDS } from '../sim/workloads/messages/faults.js'
+import type { ScheduleOptions } from '../sim/workloads/messages/schedule.js'
 import { FAILED } from './exit.js'
 import { atLeast, listOf, positiveNumber, wholeNumber } from './member-options.js'
 import { LiveBlock, print, styler } from './terminal.js'
-
-const WORKLOAD_OF = {
-  messages: messageWorkload,
-  state: stateWorkload,
-  recovery: recoveryWorkload,
-  outages: outagesWorkload,
-  pods: podsWorkload,
-  calls: callsWorkload,
-  streams: streamsWorkload,
-  topics: topicsWorkload,
-  requests: requestsWorkload,
-  transactions: transactionsWorkload,
-  shards: shardsWorkload,
-  entries: entriesWorkload,
-  machines: machinesWorkload,
-  backpressure: backpressureWorkload,
-  steady: steadyWorkload,
-  byzantine: byzantineWorkload,
-} satisfies Record<string, (options: ScheduleOptions & ByzantineWorkloadOptions) => Workload>
 
 export const WORKLOADS = Object.keys(WORKLOAD_OF) as (keyof typeof WORKLOAD_OF)[]
 

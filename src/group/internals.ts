@@ -27,8 +27,8 @@ import type { WindDown, WorkEnd } from './wind-down.js'
 /**
  * What tutti's own recipes, integrations and commands need of a member beyond the public API.
  *
- * The simulator also runs members of other releases, and recognizes their abilities by some of these names. See
- * src/sim/abilities.ts before you rename one.
+ * The simulator also uses some of these names in members of the previous release. So after a rename, it must accept
+ * both names for one release.
  */
 export class GroupInternals {
   /** The copy of tutti that has joined the group. */

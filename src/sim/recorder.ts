@@ -1,10 +1,9 @@
 import type { Batch, GroupEvent, Message } from '../base/delivery.js'
 import type { TuttiError } from '../base/errors.js'
 import type { Member, Order, View, ViewChange } from '../base/types.js'
-import { Group } from '../group/group.js'
+import type { Group } from '../group/group.js'
 import type { SendOptions } from '../runtime/send-options.js'
 import type { Sent } from '../runtime/send-queue.js'
-import { internalsOf } from './internals.js'
 import type { AgreementEvent, Payload, TraceCommand, TraceEvent, TraceLine, TraceMember } from './trace.js'
 
 type Body<T> = T extends unknown ? Omit<T, 'process' | 't'> : never
@@ -70,7 +69,7 @@ export class Recorder {
    */
   get closingLines(): TraceLine[] {
     const group = this.#group
-    if (!(group instanceof Group) || this.#isDead || this.#hasLeft || group.events.hasReader) return []
+    if (group === undefined || this.#isDead || this.#hasLeft || group.events.hasReader) return []
     const { lineage, id, members } = group.view
     const { incarnation } = group.self
     return [
@@ -120,7 +119,7 @@ export class Recorder {
       this.#line({ op: 'channel', name })
       return Reflect.apply(replicate, group, [name, options])
     }
-    const internals = internalsOf(group)
+    const { internals } = group
     // Transactions and calls have indices too.
     Object.defineProperty(internals, 'commitService', {
       get: () => {
@@ -198,12 +197,11 @@ export class Recorder {
 
   #onView({ lineage, id, members, primary }: View, { joined, left, stayed }: ViewChange): void {
     const transfer = namesIn(stayed)
-    // Before 0.9: these lists can be wrong after a lost merge.
-    const change = this.#group instanceof Group && { change: { joined: namesIn(joined), left: namesIn(left) } }
+    const change = { joined: namesIn(joined), left: namesIn(left) }
     // The state of this member from before may differ from the group's.
     const reset = this.#hasView && stayed.length === 0 && members.length > 1
     this.#hasView = true
-    this.#event({ event: 'view', lineage, id, members: traceMembersOf(members), primary, transfer, reset, ...change })
+    this.#event({ event: 'view', lineage, id, members: traceMembersOf(members), primary, transfer, reset, change })
   }
 
   #onMessage(message: Message): void {

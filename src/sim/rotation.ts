@@ -28,7 +28,7 @@ function secretsAt(nowMs: number): string[] {
 /** Like the release's `openGroup`, for a member that has a secret and keeps rotating it, even while it joins. */
 export function rotating(sim: Simulation, release: Release, isRunning: () => boolean): typeof openGroup {
   return (name, options, ports) =>
-    release.openChecked!(release.checkOptions!(name, { ...options, secret: secretsAt(sim.nowMs) }), ports, group =>
+    release.openChecked(release.checkOptions(name, { ...options, secret: secretsAt(sim.nowMs) }), ports, group =>
       rotate(sim, isRunning, secrets => group.rekey(secrets)),
     )
 }

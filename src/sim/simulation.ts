@@ -18,7 +18,6 @@ import { Conditions, type CutOptions, type Impairment, type PathFaults, type Sco
 import { type Processors, SharedCores } from './cores.js'
 import { Disks } from './disks.js'
 import type { HostAddresses } from './host-addresses.js'
-import { internalsOf } from './internals.js'
 import { Outsider } from './outsider.js'
 import type { PacketCensus } from './packet-census.js'
 import { SeededRandom } from './random.js'
@@ -253,7 +252,7 @@ export class Simulation {
   }
 
   /**
-   * @internal Like `join`, for a member of any release. It lets no time pass, and does not record the member's calls
+   * @internal Like `join`, for a member of any build. It lets no time pass, and does not record the member's calls
    *   and events.
    */
   async start(
@@ -313,9 +312,8 @@ export class Simulation {
           return replica as never
         })
       }
-      const internals = internalsOf(opened)
-      // Before 0.6, any view confirms safe sends. With logs, the seats make the quorum, and may lag behind `servers`.
-      const countsServers = 'mayConfirm' in internals && !opened.hasLog && !internals.continuesApart
+      // With logs, the seats make the quorum, and may lag behind `servers`.
+      const countsServers = !opened.hasLog && !opened.internals.continuesApart
       return recorder.attach(opened, countsServers ? options.servers : undefined)
     }
     return { ports: { network: port, clock: process.clock, random, signatures, cipher: port.cipher }, attach }
@@ -574,7 +572,7 @@ export class Simulation {
     this.#isClosed = true
     this.#world.dropWaits()
     for (const life of this.#lives) if (!life.process.stopped) this.#kill(life)
-    for (const { member } of this.#lives) if (member !== undefined) internalsOf(member).halt?.()
+    for (const { member } of this.#lives) member?.internals.halt()
     // The application's cleanup runs in promises, and a tick comes after all of them.
     await Promise.resolve()
     await new Promise(resolve => process.nextTick(resolve))

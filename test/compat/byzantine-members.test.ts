@@ -1,8 +1,9 @@
 // @module-tag slow
 
 import { pino } from 'pino'
-import { loadRelease, Simulation } from 'tutti/sim'
+import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { loadRelease } from '../../src/sim/release.js'
 import { buildRelease, hasRelease, PREVIOUS_RELEASE, V0_2, V0_5 } from './release.js'
 
 const logger = pino({ enabled: false })

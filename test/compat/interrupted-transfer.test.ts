@@ -1,8 +1,8 @@
 // @module-tag slow
 
 import { openGroup } from 'tutti'
-import { loadRelease } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { loadRelease } from '../../src/sim/release.js'
 import { SMALL_NETWORK, World } from '../setup/world.js'
 import { buildRelease, hasRelease, PREVIOUS_RELEASE } from './release.js'
 

@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
-import { type LinkFigures, type LinkScenario, type SimulatedLinkOptions, simulateLinks } from 'tutti/bench'
 import { median } from '../../bench/harness/figures.js'
 import { QUIET_CROWDS } from '../../bench/links/crowds.js'
-import { isFeed } from '../../bench/links/scenario.js'
+import type { LinkFigures } from '../../bench/links/figures.js'
+import { isFeed, type LinkScenario } from '../../bench/links/scenario.js'
 import { EVERYDAY_SCENARIOS } from '../../bench/links/scenarios.js'
+import { type SimulatedLinkOptions, simulateLinks } from '../../bench/links/simulated.js'
 
 /** The best figures that any release has reached in the everyday scenarios. */
 

@@ -1,5 +1,5 @@
-import { loadRelease } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { loadRelease } from '../../src/sim/release.js'
 import { bestOf, COMPARED, digestOf, measure, readRecords, writeRecords } from './link-records.js'
 import { buildRelease } from './release.js'
 

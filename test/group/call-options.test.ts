@@ -17,6 +17,9 @@ import * as simulator from 'tutti/sim'
 import { createAdapter } from 'tutti/socket.io'
 import { transactions } from 'tutti/transactions'
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { simulateLinks } from '../../bench/links/simulated.js'
+import { WORKLOAD_OF } from '../../src/sim/workloads/index.js'
+import { scheduleOf } from '../../src/sim/workloads/messages/schedule.js'
 import { ownGroup } from '../cli/pipe-process.js'
 import { allowWarnings, guardedLogger } from '../warnings/warnings.js'
 
@@ -94,20 +97,20 @@ const CALLS: Record<string, (options: object) => unknown> = {
   'sim.crash': options => sim.join(fresh(), { name: 'b' }).then(() => sim.crash('b', options)),
   SimDisk: disk,
   'disk.open': options => sim.until(disk().open({ group: 'orders', salt: 1, sync: 'never', ...options })),
-  'the workload messages': options => [simulator.messageWorkload(options), simulator.scheduleOf(1, options)],
-  'the workload state': simulator.stateWorkload,
-  'the workload recovery': simulator.recoveryWorkload,
-  'the workload outages': simulator.outagesWorkload,
-  'the workload calls': simulator.callsWorkload,
-  'the workload transactions': simulator.transactionsWorkload,
-  'the workload backpressure': simulator.backpressureWorkload,
-  'the workload byzantine': simulator.byzantineWorkload,
-  'the workload steady': simulator.steadyWorkload,
-  'the workload shards': simulator.shardsWorkload,
-  'the workload entries': simulator.entriesWorkload,
-  'the workload streams': simulator.streamsWorkload,
-  'the workload topics': simulator.topicsWorkload,
-  'the workload requests': simulator.requestsWorkload,
+  'the workload messages': options => [WORKLOAD_OF.messages(options), scheduleOf(1, options)],
+  'the workload state': WORKLOAD_OF.state,
+  'the workload recovery': WORKLOAD_OF.recovery,
+  'the workload outages': WORKLOAD_OF.outages,
+  'the workload calls': WORKLOAD_OF.calls,
+  'the workload transactions': WORKLOAD_OF.transactions,
+  'the workload backpressure': WORKLOAD_OF.backpressure,
+  'the workload byzantine': WORKLOAD_OF.byzantine,
+  'the workload steady': WORKLOAD_OF.steady,
+  'the workload shards': WORKLOAD_OF.shards,
+  'the workload entries': WORKLOAD_OF.entries,
+  'the workload streams': WORKLOAD_OF.streams,
+  'the workload topics': WORKLOAD_OF.topics,
+  'the workload requests': WORKLOAD_OF.requests,
   runW0: withoutRun(bench.runW0, `bytes ${LENGTH}`),
   runW1: withoutRun(bench.runW1, `bytes trains ${LENGTH}`),
   runOneToOne: withoutRun(bench.runOneToOne, `bytes trains ${LENGTH}`),
@@ -134,7 +137,7 @@ test.each([
   ['runW1', bench.runW1],
   ['runW5', bench.runW5],
   ['runW7', bench.runW7],
-  ['simulateLinks', (options: never) => bench.simulateLinks(null as never, options)],
+  ['simulateLinks', (options: never) => simulateLinks(null as never, options)],
 ] as const)('%s returns a rejected promise, and does not throw', async (call, run) => {
   await expect(run({ colour: 'red' } as never)).rejects.toMatchObject(refusal(`${call}: unknown option colour; `))
 })

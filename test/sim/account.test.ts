@@ -1,11 +1,12 @@
-import * as tuttiSim from 'tutti/sim'
-import { type ClusterOptions, messageWorkload, parseTrace, Simulation, type TraceLine, type Workload } from 'tutti/sim'
+import { checkTrace, parseTrace, Simulation, type TraceLine } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { WORKLOADS } from '../../src/cli/sim.js'
 import { FaultLog } from '../../src/sim/account/fault-log.js'
 import { lastFaultsOf } from '../../src/sim/account/last-faults.js'
 import { PacketLog } from '../../src/sim/account/packet-log.js'
 import { PacketNamer } from '../../src/sim/account/packet-namer.js'
+import { WORKLOAD_OF } from '../../src/sim/workloads/index.js'
+import { messageWorkload } from '../../src/sim/workloads/messages/campaign.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 
 allowWarnings(...FAULT_WARNINGS)
@@ -84,7 +85,7 @@ describe('the last faults', () => {
     const place = sim.trace.findIndex(line => 'event' in line && line.event === 'message')
     const copy = { ...sim.trace[place], t: sim.trace[place].t! + 1 } as TraceLine
     const trace = sim.trace.toSpliced(place + 1, 0, copy)
-    expect(lastFaultsOf(tuttiSim.checkTrace(trace), trace, []).beforeMs).toBeCloseTo(copy.t!, 2)
+    expect(lastFaultsOf(checkTrace(trace), trace, []).beforeMs).toBeCloseTo(copy.t!, 2)
     await sim.close()
   })
 })
@@ -134,8 +135,6 @@ test('a malformed packet gets a line too', () => {
 })
 
 describe('the lines of a run', () => {
-  const workloadOf = (name: string, options: ClusterOptions): Workload =>
-    Reflect.get(tuttiSim, `${name === 'messages' ? 'message' : name}Workload`)(options)
   const faultsIn = (lines: string[], moment: 'begins' | 'ends') =>
     lines.flatMap(line => new RegExp(`(?:FAULT ${moment}: |"${moment}":")([^"]*)`).exec(line)?.[1] ?? [])
 
@@ -157,8 +156,8 @@ describe('the lines of a run', () => {
   test.each(WORKLOADS)('of %s have faults, and packets that change nothing', { tags: 'slow' }, async name => {
     const size = { messages: { members: 3, seconds: 15, messages: 20 }, steady: { members: 3 } }[name as string]
     const options = { ...size, congested: false, sealed: WORKLOADS.indexOf(name) % 2 === 0 }
-    const plain = await workloadOf(name, options).run(1)
-    const detailed = await workloadOf(name, { ...options, packets: [0, 3_000] }).run(1)
+    const plain = await WORKLOAD_OF[name](options).run(1)
+    const detailed = await WORKLOAD_OF[name]({ ...options, packets: [0, 3_000] }).run(1)
     expect(detailed.hash).toBe(plain.hash)
 
     const [begun, ended] = [faultsIn(plain.lines(), 'begins'), faultsIn(plain.lines(), 'ends')]

@@ -1,6 +1,5 @@
-import { backpressureWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
-import { THIS_RELEASE } from '../../src/sim/release.js'
+import { runWorkload } from '../../src/sim/workload.js'
 import { checkBackpressure } from '../../src/sim/workloads/backpressure/checkers.js'
 import {
   type ApiCall,
@@ -8,7 +7,7 @@ import {
   failureOf,
   type Reception,
 } from '../../src/sim/workloads/backpressure/history.js'
-import { awaitableBy } from '../../src/sim/workloads/backpressure/plan.js'
+import { backpressureWorkload } from '../../src/sim/workloads/backpressure/run.js'
 
 const call: ApiCall = {
   member: 'b',
@@ -107,41 +106,4 @@ test('protocols get on during backlogs', { tags: 'slow' }, async () => {
   const rare = ['calls with a time limit', 'refused by a full queue', 'joins', 'congestions']
   for (const figure of ['steps during a backlog', ...rare]) expect(figures[figure], figure).toBeGreaterThan(0)
   expect((await backpressureWorkload().run(FIRST_SEED)).hash).toBe(hashes[0])
-})
-
-test.each<[string, Partial<ApiCall>, number, boolean]>([
-  ['an older joiner that has waited for 5 s', {}, 32_000, false],
-  ['such a joiner, with less than half a window unread', {}, 40_000, true],
-  ['a current joiner', { isOlderJoin: false }, 32_000, true],
-  ['a joiner that has waited for less', { startMs: -4_900 }, 32_000, true],
-  ['a joiner that has finished', { endMs: 19 }, 32_000, true],
-])('a wait gives up below the read-ahead limit beside %s', (_, change, readAheadBytes, isViolation) => {
-  const join: ApiCall = { ...call, member: 'j', kind: 'join', startMs: -5_000, isOlderJoin: true, ...change }
-  const violations = checkBackpressure({
-    ...good,
-    readAheadBytes,
-    operations: [join, { ...call, failure: failure('UNREAD') }],
-  })
-  expect(violations.some(({ checker }) => checker === 'read-ahead')).toBe(isViolation)
-})
-
-test('only a loop of 0.2 is spared the calls other than send, and it must still read everything', () => {
-  const [v0_2, v0_3] = ['group.readAheadDuring', 'group.watchTask'].map(name => ({
-    ...THIS_RELEASE,
-    lacks: new Set([name]),
-  }))
-  expect([v0_2, v0_3, THIS_RELEASE].map(release => awaitableBy(release, ['lock']))).toEqual([
-    ['send'],
-    ['lock'],
-    ['lock'],
-  ])
-  const stuck = {
-    ...good,
-    ...called({ kind: 'send', isInLoop: true, endMs: undefined }),
-    ...received({ reads: reads(0) }),
-  }
-  const { guarantees } = backpressureWorkload({ release: v0_2 })
-  expect(checkBackpressure(stuck).filter(({ checker }) => guarantees.includes(checker))).toMatchObject([
-    { checker: 'delivery' },
-  ])
 })

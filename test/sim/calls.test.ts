@@ -1,6 +1,7 @@
-import { callsWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { runWorkload } from '../../src/sim/workload.js'
 import { type CallRecord, checkCalls } from '../../src/sim/workloads/calls/checkers.js'
+import { callsWorkload } from '../../src/sim/workloads/calls/run.js'
 
 const good: CallRecord = {
   request: 'q',

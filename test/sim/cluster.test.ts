@@ -1,11 +1,8 @@
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { SimCluster } from '../../src/sim/cluster/cluster.js'
-import { type ClusterOptions, checkClusterOptions, joinOptionsOf } from '../../src/sim/cluster/options.js'
+import type { ClusterOptions } from '../../src/sim/cluster/options.js'
 import { SeededRandom } from '../../src/sim/random.js'
-import { type Release, THIS_RELEASE } from '../../src/sim/release.js'
-
-/** This build, as if it were an older one. */
-const older = (...lacks: string[]): Release => ({ ...THIS_RELEASE, lacks: new Set(lacks) })
+import { exportBuild } from '../../src/sim/release.js'
 
 function clusterOf(options: ClusterOptions = {}, hosts = 'abc') {
   const ends: string[] = []
@@ -53,34 +50,17 @@ test('the members get the options of the deployment', { tags: 'slow' }, async ()
   expect(group.view.members.filter(({ voter }) => voter)).toHaveLength(3)
 })
 
-describe('with an older release', () => {
-  test('some hosts begin with it, and restarts upgrade them for good', { tags: 'slow' }, () => {
-    const { cluster } = clusterOf({ release: older() }, 'abcde')
-    const counts = Array.from({ length: 12 }, () => {
-      cluster.crash(cluster.hosts)
-      cluster.start()
-      return cluster.processes.filter(({ isOld }) => isOld).length
-    })
-    expect(counts[0]).toBeGreaterThan(0)
-    expect(counts[0]).toBeLessThan(5)
-    expect(counts).toEqual(counts.toSorted((a, b) => b - a))
-    expect(counts.at(-1)).toBe(0)
+test('some hosts begin with the other release, and restarts upgrade them for good', { tags: 'slow' }, () => {
+  const { cluster } = clusterOf({ release: exportBuild() }, 'abcde')
+  const counts = Array.from({ length: 12 }, () => {
+    cluster.crash(cluster.hosts)
+    cluster.start()
+    return cluster.processes.filter(({ isOld }) => isOld).length
   })
-
-  test('a member gets what `servers` implies, and no option that it does not know', () => {
-    const own = { log: { dir: 'log', checkpointBytes: 500 }, state: undefined }
-    const options = joinOptionsOf({ servers: 5 }, own, older('servers', 'log.checkpointBytes'))
-    expect(options).toStrictEqual({ expect: 3, quorumMin: 3, log: { dir: 'log' } })
-  })
-
-  test.each<[ClusterOptions, string]>([
-    [{ sealed: true }, 'has no `secret`'],
-    [{ votersMax: 3 }, 'has no `votersMax`'],
-    [{ servers: 3 }, 'cannot share a group with `servers`'],
-  ])('%j is refused if it lacks that', (options, message) => {
-    const release = older('secret', 'votersMax', 'quorumMin')
-    expect(() => checkClusterOptions({ ...options, release })).toThrow(message)
-  })
+  expect(counts[0]).toBeGreaterThan(0)
+  expect(counts[0]).toBeLessThan(5)
+  expect(counts).toEqual(counts.toSorted((a, b) => b - a))
+  expect(counts.at(-1)).toBe(0)
 })
 
 test('`some` draws at least one host, and never all', () => {

@@ -1,23 +1,18 @@
-import {
-  backpressureWorkload,
-  byzantineWorkload,
-  type ClusterOptions,
-  callsWorkload,
-  entriesWorkload,
-  loadRelease,
-  messageWorkload,
-  outagesWorkload,
-  recoveryWorkload,
-  replayOf,
-  requestsWorkload,
-  runWorkload,
-  stateWorkload,
-  streamsWorkload,
-  topicsWorkload,
-  transactionsWorkload,
-} from 'tutti/sim'
-import { describe, expect, test } from 'vitest'
-import { buildRelease, hasRelease, V0_1, V0_2 } from '../compat/release.js'
+import { expect, test } from 'vitest'
+import type { ClusterOptions } from '../../src/sim/cluster/options.js'
+import { runWorkload } from '../../src/sim/workload.js'
+import { backpressureWorkload } from '../../src/sim/workloads/backpressure/run.js'
+import { byzantineWorkload } from '../../src/sim/workloads/byzantine/run.js'
+import { callsWorkload } from '../../src/sim/workloads/calls/run.js'
+import { entriesWorkload } from '../../src/sim/workloads/entries/run.js'
+import { messageWorkload, replayOf } from '../../src/sim/workloads/messages/campaign.js'
+import { outagesWorkload } from '../../src/sim/workloads/outages/run.js'
+import { recoveryWorkload } from '../../src/sim/workloads/recovery/run.js'
+import { requestsWorkload } from '../../src/sim/workloads/requests/run.js'
+import { stateWorkload } from '../../src/sim/workloads/state/run.js'
+import { streamsWorkload } from '../../src/sim/workloads/streams/run.js'
+import { topicsWorkload } from '../../src/sim/workloads/topics/run.js'
+import { transactionsWorkload } from '../../src/sim/workloads/transactions/run.js'
 import { FULL } from '../tier.js'
 
 const timeout = 600_000
@@ -76,19 +71,4 @@ test('the command that repeats a run has the flags', () => {
   expect(replayOf(7, { servers: 3, logs: true })).toBe('tutti sim --seed 7 --servers 3 --logs')
   expect(replayOf(7, { confirm: 'majority' })).toBe('tutti sim --seed 7 --confirm majority')
   expect(replayOf(7, { logs: false })).toBe('tutti sim --seed 7 --no-logs')
-})
-
-describe.runIf(hasRelease(V0_1) && hasRelease(V0_2))('with members of an older release', { tags: 'slow' }, () => {
-  test.each(WORKLOADS)('%s', { timeout }, async (_, workloadOf) => {
-    const { failed } = await runWorkload(workloadOf({ release: await loadRelease(buildRelease(V0_2)) }), 1, 1)
-    expect(failed).toEqual([])
-  })
-
-  test('a workload that needs what the release lacks is refused', { timeout }, async () => {
-    const release = await loadRelease(buildRelease(V0_1))
-    expect(() => callsWorkload({ release })).toThrow('the older build has no `group.call`')
-    expect(() => transactionsWorkload({ release })).toThrow('the older build has no `transactions`')
-    expect(() => byzantineWorkload({ release })).toThrow('the older build has no `byzantine`')
-    expect(() => stateWorkload({ release, sealed: true })).toThrow('the older build has no `secret`')
-  })
 })

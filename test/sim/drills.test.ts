@@ -1,4 +1,4 @@
-import { loadRelease, SeededRandom } from 'tutti/sim'
+import { SeededRandom } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { judge } from '../../src/sim/cluster/checker.js'
 import { SimCluster } from '../../src/sim/cluster/cluster.js'
@@ -8,7 +8,6 @@ import { LOCK_CHECKERS } from '../../src/sim/cluster/lock-auditor.js'
 import { type Move, Moves } from '../../src/sim/cluster/moves.js'
 import type { ClusterOptions } from '../../src/sim/cluster/options.js'
 import { LAGGARD_CHECKERS } from '../../src/sim/cluster/progress.js'
-import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
 
 async function serversOf(seed: number, options: ClusterOptions) {
   const cluster = new SimCluster(
@@ -91,9 +90,9 @@ test.each([
   expect(violations.map(({ what }) => what)).toEqual(expected)
 })
 
-describe.runIf(hasRelease(V0_3))('a drill finds a fault of 0.3, and none now', { tags: 'slow' }, () => {
-  async function play(move: Move, seed: number, options: ClusterOptions): Promise<string[]> {
-    const { cluster, random, work, faults, violationsOf } = await serversOf(seed, options)
+describe('the group keeps working through a drill', { tags: 'slow' }, () => {
+  async function play(move: Move): Promise<string[]> {
+    const { cluster, random, work, faults, violationsOf } = await serversOf(1, {})
     const moves = new Moves({
       cluster,
       random,
@@ -105,29 +104,16 @@ describe.runIf(hasRelease(V0_3))('a drill finds a fault of 0.3, and none now', {
     return violationsOf(moves[move]())
   }
 
-  test('a broken link, although the third server can still write', async () => {
-    const old = { release: await loadRelease(buildRelease(V0_3)), upgrade: false }
-    for (const options of [old, {}]) {
-      const { cluster, work, violationsOf } = await serversOf(1, options)
-      const [, b, c] = cluster.processes[0].group!.view.members
-      breakLink(cluster, b.name, c.name, true)
-      const drill = cluster.progress.during('a broken link', 3_500, () => work(9_000), 2)
-      const violations = await violationsOf(drill.then(() => cluster.heal()))
-      expect(violations.some(each => each.startsWith('progress'))).toBe(options === old)
-    }
+  test('a broken link', async () => {
+    const { cluster, work, violationsOf } = await serversOf(1, {})
+    const [, b, c] = cluster.processes[0].group!.view.members
+    breakLink(cluster, b.name, c.name, true)
+    const drill = cluster.progress.during('a broken link', 3_500, () => work(9_000), 2)
+    expect(await violationsOf(drill.then(() => cluster.heal()))).toEqual([])
   })
 
-  test.each<[Move, string]>([
-    ['surge deployment', 'progress'],
-    ['scaling in and out', 'progress'],
-    ['scaling in and out', 'lasting-lock: got the token'],
-    ['maintenance', 'lasting-lock: lost the lock'],
-    ['power cut', 'progress'],
-    ['shared hosts', 'progress'],
-  ])('%s: %s', { tags: 'soak' }, async (move, expected) => {
-    const old = { release: await loadRelease(buildRelease(V0_3)), upgrade: false }
-    let seed = 1
-    while (!(await play(move, seed, old)).some(each => each.startsWith(expected))) expect(++seed).toBeLessThan(20)
-    expect(await play(move, seed, {})).toEqual([])
-  })
+  test.each<Move>(['surge deployment', 'scaling in and out', 'maintenance', 'power cut', 'shared hosts'])(
+    '%s',
+    async move => expect(await play(move)).toEqual([]),
+  )
 })

@@ -1,6 +1,6 @@
-import { entriesWorkload, loadRelease, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { WorkloadHistory } from '../../src/sim/cluster/history.js'
+import { runWorkload } from '../../src/sim/workload.js'
 import { checkEntries, ENTRY_CHECKERS } from '../../src/sim/workloads/entries/checkers.js'
 import {
   ACCOUNT,
@@ -13,7 +13,7 @@ import {
   REGISTER,
   type RegisterOp,
 } from '../../src/sim/workloads/entries/history.js'
-import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
+import { entriesWorkload } from '../../src/sim/workloads/entries/run.js'
 
 type Line = readonly [process: string, observation: EntriesObservation]
 
@@ -36,7 +36,7 @@ const view = (self: string, members: string, copy?: MapContents): Line => [
   self,
   { type: 'view', self, members: [...members], copy },
 ]
-const calm = (copy: MapContents, process = 'a'): Line => [process, { type: 'calm', copy, isMixed: false }]
+const calm = (copy: MapContents, process = 'a'): Line => [process, { type: 'calm', copy }]
 const count = (call: number, sum: number): Line[] => done(call, { op: 'increment' }, sum)
 const deleteIf = (call: number, result: boolean, copy = {}): Line[] =>
   done(call, { op: 'delete-if', key: 'k', expected: 1 }, result, copy)
@@ -52,16 +52,12 @@ const undone = (write: Line[], ...between: Line[]): Line[] => [
   ...between,
   ...use(3, 'read'),
 ]
-const OLDER: Line = ['d', { type: 'start', host: 'd', lacksEntries: false, lacksGate: true }]
 const UNCONFIRMED = use(1, 'set').slice(0, 1)
 const WAIT: Line[] = Array(20).fill(['sim', { type: 'note', text: '' }])
 const rejected = (code: string, message: string): Line[] => [
   ['a', { type: 'call', call: 1, op: 'increment' }],
   ['a', { type: 'reject', call: 1, code, message }],
 ]
-
-const RELEASE_0_3 = { lacksEntries: false, lacksTransfers: true }
-const refused = (change = {}): Line => ['z', { type: 'refused', lacksEntries: true, hasLog: true, ...change }]
 
 /** Each line takes 100 ms, apart from those of a calm group. */
 function violationsOf(lines: readonly Line[]): string[] {
@@ -81,16 +77,11 @@ test('a correct history passes', () => {
     ...[...set(1, 'k'), event('k', 1), ...deleteIf(5, true), ...deleteIf(6, false)],
     ...[...set(2, 't', { ttl: 300 }), event('t', 2, undefined, 'expired'), ...set(3, OWN)],
     ...[...count(4, 1), event(COUNTER, undefined, 1), ...done(7, { op: 'sync' }, undefined, copy), calm(copy)],
-    refused(),
   ]
   expect(violationsOf(lines)).toEqual([])
 })
 
 test.each<[string, Line[]]>([
-  [
-    'a power cut undoes an unconfirmed write that was read beside an older member',
-    [OLDER, ...undone(UNCONFIRMED, ...stops('bc'))],
-  ],
   ['a read misses a concurrent write', around(use(2, 'read'), ...use(1, 'set'))],
   ['the write that ends last comes first', [...around(use(1, 'set'), ...use(2, 'set')), ...use(3, 'read', 2)]],
   ['a write without a result takes effect late', [use(1, 'set')[0], ...use(2, 'read'), ...use(3, 'read', 1)]],
@@ -128,24 +119,8 @@ const BROKEN: [string, string, Line[]][] = [
   ['linearizable', 'got true from add', around(use(1, 'add', true), ...use(2, 'add', true))],
   ['linearizable', 'from locked read', around(use(2, 'locked read'), ...use(1, 'set'), held(1, 7n), held(2, 8n))],
   ['linearizable', 'from read 3', undone(UNCONFIRMED, ...stops('bc'))],
-  ['linearizable', 'from read 3', [OLDER, ...stops('d'), ...WAIT, ...undone(UNCONFIRMED, ...stops('bc'))]],
-  ['linearizable', 'from read 3', [OLDER, ...undone(use(1, 'set'), ...stops('bc'))]],
-  ['linearizable', 'from read 3', [OLDER, ...undone(UNCONFIRMED, ...stops('b'))]],
-  ['linearizable', 'from read 3', [OLDER, ...undone(UNCONFIRMED, ...WAIT, ...stops('bc'))]],
   ['watch', 'missed a change', [event('k', 1, 2)]],
   ['watch', 'copy differs', [calm({ k: 1 })]],
-  ['refusal', 'names no older', rejected('ERR_TUTTI_UNSUPPORTED', 'upgrade b')],
-  ['refusal', 'could not join', [...set(1, 'k'), refused(), ...count(2, 1)]],
-  ['refusal', 'could not join', [...rejected('ERR_TUTTI_UNSUPPORTED', 'upgrade b'), refused()]],
-  ['refusal', 'could not join', [...count(1, 1), refused({ hasLog: false })]],
-  ['refusal', 'could not join', [...count(1, 1), refused({ lacksEntries: false })]],
-  ['refusal', 'could not join', [...count(1, 1), refused(RELEASE_0_3)]],
-  ['refusal', 'could not join', [...done(1, { op: 'transfer' }), refused({ lacksEntries: false })]],
-  [
-    'refusal',
-    'names no older',
-    [['b', { type: 'start', host: 'b', ...RELEASE_0_3 }], ...rejected('ERR_TUTTI_UNSUPPORTED', 'upgrade b')],
-  ],
   ['no-errors', 'broken', rejected('ERR_TUTTI_STATE', 'broken')],
 ]
 
@@ -162,11 +137,4 @@ test('the guarantees hold through faults', { tags: 'slow' }, async () => {
   expect(failed).toEqual([])
   expect(figures['event: expired']).toBeGreaterThan(0)
   expect(figures['sums of balances read']).toBeGreaterThan(0)
-})
-
-test.runIf(hasRelease(V0_2))('they hold beside members of 0.2', { tags: 'slow' }, async () => {
-  const release = await loadRelease(buildRelease(V0_2))
-  const { failed, figures } = await runWorkload(entriesWorkload({ release }), 1, 4)
-  expect(failed).toEqual([])
-  expect(figures['calls refused beside an older release']).toBeGreaterThan(0)
 })

@@ -1,10 +1,10 @@
-import { loadRelease, machinesWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { judge } from '../../src/sim/cluster/checker.js'
 import { DISK_FAILURE } from '../../src/sim/cluster/faults.js'
 import { WorkloadHistory } from '../../src/sim/cluster/history.js'
+import { runWorkload } from '../../src/sim/workload.js'
 import { MACHINE_CHECKERS } from '../../src/sim/workloads/machines/checkers.js'
-import { buildRelease, hasRelease, V0_3 } from '../compat/release.js'
+import { machinesWorkload } from '../../src/sim/workloads/machines/run.js'
 
 const call = { kind: 'id', id: 'x', era: 0 }
 const returned = (result, more = {}) => ({ type: 'return', ...call, result, ...more })
@@ -35,10 +35,9 @@ test.each([
   ['', 'an unknown fate after a merge has discarded the copy', [called, discarded(false), rejected('FATE_UNKNOWN')]],
   ['no-errors', 'the same with logs', [called, discarded(true), rejected('FATE_UNKNOWN')]],
   ['no-errors', 'the same for a later call', [discarded(false), called, rejected('FATE_UNKNOWN')]],
-  ['no-errors', 'a refusal after the upgrade', [rejected('UNSUPPORTED')]],
 ])('%s: %s', (checker, _, observations) => {
   const history = new WorkloadHistory(observations.map((each, i) => ({ atMs: i + 1, process: 'a#1', ...each })))
-  const run = { history, lossyEras: new Set([1]), forgets: false, upgradedAtMs: 0 }
+  const run = { history, lossyEras: new Set([1]), forgets: false }
   expect(
     judge(MACHINE_CHECKERS, run)
       .violations.map(each => each.checker)
@@ -50,11 +49,4 @@ test('changes with an id are applied once under faults', { tags: 'slow' }, async
   const { failed, figures } = await runWorkload(machinesWorkload(), 1, 4)
   expect(failed).toEqual([])
   expect(figures['confirmed calls with an id']).toBeGreaterThan(0)
-})
-
-test.runIf(hasRelease(V0_3))('also through a rolling upgrade', { tags: 'slow' }, async () => {
-  const release = await loadRelease(buildRelease(V0_3))
-  const { failed, figures } = await runWorkload(machinesWorkload({ release }), 1, 2)
-  expect(failed).toEqual([])
-  expect(figures['calls refused beside an older release']).toBeGreaterThan(0)
 })

@@ -14,6 +14,7 @@ const self: Member = { name: 'a', incarnation: '1', voter: true, endpoint: { add
 class Taker extends EventEmitter {
   readonly name = 'orders'
   readonly self = self
+  readonly internals = {}
 
   async send(_data: string, _options?: SendOptions): Promise<object> {
     return { lineage: 'x', view: 1 }

@@ -1,14 +1,14 @@
-import { loadRelease, runWorkload, shardsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { runWorkload } from '../../src/sim/workload.js'
 import { checkShards, SHARD_CHECKERS } from '../../src/sim/workloads/shards/checkers.js'
 import { LOCK, ShardsHistory, type ShardsObservation } from '../../src/sim/workloads/shards/history.js'
-import { buildRelease, hasRelease, V0_2 } from '../compat/release.js'
+import { shardsWorkload } from '../../src/sim/workloads/shards/run.js'
 
 type Line = readonly [process: string, observation: ShardsObservation]
 type Seen = Extract<ShardsObservation, { type: 'view' }>
 
 const member = (name: string) => ({ name, incarnation: name, meta: { name } })
-const start = (name: string): Line => [name, { type: 'start', lacksPresence: false, meta: { name } }]
+const start = (name: string): Line => [name, { type: 'start', meta: { name } }]
 const work = (name: string, isOn = true): Line => [name, { type: 'work', isOn }]
 const view = (self: string, more: Partial<Seen> = {}): Line => [
   self,
@@ -133,9 +133,4 @@ test('the guarantees hold through faults', { tags: 'slow' }, async () => {
   const { failed, figures } = await runWorkload(shardsWorkload(), 1, 6)
   expect(failed).toEqual([])
   expect(figures['leases of shards']).toBeGreaterThan(0)
-})
-
-test.runIf(hasRelease(V0_2))('and beside members of 0.2', { tags: 'slow' }, async () => {
-  const release = await loadRelease(buildRelease(V0_2))
-  expect((await runWorkload(shardsWorkload({ release }), 1, 5)).failed).toEqual([])
 })

@@ -1,8 +1,8 @@
 // @module-tag slow
 
-import { loadRelease, runWorkload, stateWorkload } from 'tutti/sim'
-import { describe, expect, test } from 'vitest'
-import { buildRelease, hasRelease, PREVIOUS_RELEASE, RELEASES, V0_1 } from '../compat/release.js'
+import { expect, test } from 'vitest'
+import { runWorkload } from '../../src/sim/workload.js'
+import { stateWorkload } from '../../src/sim/workloads/state/run.js'
 import { SOAK } from '../tier.js'
 
 const SEEDS = SOAK ? 64 : 20
@@ -24,23 +24,4 @@ test('equal seeds give equal histories', async () => {
   const [first, second] = [await stateWorkload().run(3), await stateWorkload().run(3)]
   expect(second.hash).toBe(first.hash)
   expect(second.lines()).toEqual(first.lines())
-})
-
-describe.runIf(RELEASES.every(hasRelease))('with earlier releases', () => {
-  test.each(RELEASES)('a rolling upgrade from %s keeps the guarantees', async commit => {
-    const seeds = (commit === PREVIOUS_RELEASE ? 4 : 1) * (SOAK ? 40 : 1)
-    const release = await loadRelease(buildRelease(commit))
-    const { failed, figures } = await runWorkload(stateWorkload({ release }), 1, seeds)
-    expect(failed).toEqual([])
-    expect(figures['processes of the older release']).toBeGreaterThanOrEqual(seeds)
-  })
-
-  test('the checkers find the lost writes and second winners of 0.1', { tags: 'soak' }, async () => {
-    const release = await loadRelease(buildRelease(V0_1))
-    const workload = stateWorkload({ release, upgrade: false })
-    const silent = new Set(['no-lost-write', 'one-winner'])
-    for (let seed = 1; seed <= 60 && silent.size > 0; seed++)
-      for (const { checker } of (await workload.run(seed)).violations) silent.delete(checker)
-    expect([...silent]).toEqual([])
-  })
 })

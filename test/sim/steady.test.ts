@@ -1,8 +1,8 @@
-import { loadRelease, runWorkload, steadyWorkload } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { judge } from '../../src/sim/cluster/checker.js'
+import { runWorkload } from '../../src/sim/workload.js'
 import { STEADY_CHECKERS } from '../../src/sim/workloads/steady/checkers.js'
-import { buildRelease, hasRelease, V0_8 } from '../compat/release.js'
+import { steadyWorkload } from '../../src/sim/workloads/steady/run.js'
 import { byTier, casesByTier } from '../tier.js'
 
 const timeout = 600_000
@@ -77,11 +77,4 @@ test.each(casesByTier(VARIANTS, [0]))('a stable group holds the bounds with %j',
 
 test('a group cannot be smaller than its servers', async () => {
   await expect(runWorkload(steadyWorkload({ members: 3, servers: 5 }), 1, 1)).rejects.toThrow('at least 5, not 3')
-})
-
-test.runIf(hasRelease(V0_8))('0.8 exceeds both bounds', { tags: 'soak', timeout }, async () => {
-  const release = await loadRelease(buildRelease(V0_8))
-  const { failed } = await runWorkload(steadyWorkload({ release, upgrade: false }), 1, 20)
-  const broken = failed.flatMap(({ violations }) => violations.map(({ checker }) => checker))
-  expect(broken).toEqual(expect.arrayContaining(['explained-delay', 'explained-bytes']))
 })

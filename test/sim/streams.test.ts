@@ -1,7 +1,8 @@
-import { runWorkload, streamsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { runWorkload } from '../../src/sim/workload.js'
 import { checkStreams } from '../../src/sim/workloads/streams/checkers.js'
 import type { StreamReading, StreamReceipt, StreamRecord } from '../../src/sim/workloads/streams/history.js'
+import { streamsWorkload } from '../../src/sim/workloads/streams/run.js'
 
 const reading: StreamReading = {
   member: 'b',
@@ -26,7 +27,6 @@ const good: StreamRecord = {
     ['b', 'c'],
     ['b', 'c', 'd'],
   ],
-  older: [],
   receivers: ['b', 'c'],
   receipts: [receipt, { member: 'c', state: 'discarded', hasRemained: true, listens: false }],
   outcome: 'finished',
@@ -34,12 +34,9 @@ const good: StreamRecord = {
 }
 const read = (fault: Partial<StreamReading>) => ({ readings: [{ ...reading, ...fault }] })
 const received = (fault: Partial<StreamReceipt>) => ({ receipts: [{ ...receipt, ...fault }] })
-const refused = { outcome: 'ERR_TUTTI_UNSUPPORTED', older: ['c'], problem: 'upgrade c' }
 
 test('a correct history passes', () => {
-  expect(
-    checkStreams([good, { ...good, ...refused, receivers: undefined, receipts: undefined, readings: [] }]),
-  ).toEqual([])
+  expect(checkStreams([good])).toEqual([])
 })
 
 test.each<[string, string, Partial<StreamRecord>]>([
@@ -57,10 +54,6 @@ test.each<[string, string, Partial<StreamRecord>]>([
   ['stream-completion', 'still reading', received({ state: 'discarded', reading: undefined })],
   ['stream-completion', "is 'failed'", received({ state: 'failed' })],
   ['stream-memory', '51 bytes ahead', read({ leadBytesMax: 51 })],
-  ['stream-upgrade', 'without naming', { ...refused, problem: 'upgrade b' }],
-  ['stream-upgrade', 'without naming', { ...refused, problem: 'unsupported' }],
-  ['stream-upgrade', 'after it had started', refused],
-  ['stream-termination', 'outcome finished', { older: ['c'] }],
   ['stream-termination', 'still waits', { outcome: undefined }],
   ['stream-termination', 'outcome ERR_TUTTI_STREAM', { outcome: 'ERR_TUTTI_STREAM' }],
   ['stream-termination', 'has not ended or failed at b', read({ outcome: undefined })],

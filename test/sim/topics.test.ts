@@ -1,9 +1,10 @@
-import { runWorkload, topicsWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import type { TraceLine } from '../../src/sim/trace.js'
+import { runWorkload } from '../../src/sim/workload.js'
 import { checkTopics } from '../../src/sim/workloads/topics/checkers.js'
 import type { ProcessRecord, SubscriptionRecord, TopicCall, Yield } from '../../src/sim/workloads/topics/history.js'
 import { outcomeOf } from '../../src/sim/workloads/topics/history.js'
+import { topicsWorkload } from '../../src/sim/workloads/topics/run.js'
 import { watchSplit } from '../../src/sim/workloads/topics/split.js'
 
 /** a retains 0 and 1 on x and 2 on y, clears y, and publishes 4. Then b subscribes, and a publishes 5 and 6. */
@@ -12,8 +13,7 @@ function history() {
   const calls = script.map((line, id): TopicCall => {
     const [kind, topic] = line.split(' ') as [TopicCall['kind'], string]
     const how = { order: 'total', safe: true, life: 0, isCalm: true, outcome: 'confirmed' } as const
-    const oldMembers = { some: [], throughout: [] }
-    return { id, process: 'a', host: 'a', kind, topic, step: id, after: BigInt(id - 1), oldMembers, ...how }
+    return { id, process: 'a', host: 'a', kind, topic, step: id, after: BigInt(id - 1), ...how }
   })
   const got = (id: number, retained = false): Yield => ({ id, topic: calls[id].topic, from: 'a', retained, step: 9 })
   const [a, b] = ['a', 'b'].map((id): ProcessRecord => {
@@ -27,7 +27,7 @@ function history() {
     const options = { pattern: '*', overflow: 'wait', highWaterMark: 2 } as const
     const result = { yields: [got(1, true), got(5), got(6)], dropped: 0, unreadMax: 2, isComplete: true }
     const subscription: SubscriptionRecord = { ...options, begin: 4, segment: 0, isStartCalm: true, ...result }
-    return { id, isPlain: false, receipts, subscriptions: [subscription], life: 0, gaps: [], isFinal: true }
+    return { id, receipts, subscriptions: [subscription], life: 0, gaps: [], isFinal: true }
   })
   const [subscription] = b.subscriptions
   const trace: TraceLine[] = []
@@ -63,7 +63,6 @@ test.each([
     const receipts = [{ id: 7, topic: 'x', token: 3n, view: 3, life: 0, segment: 0 }]
     split.processes.push({
       id: 'c',
-      isPlain: false,
       receipts,
       subscriptions: [],
       life: 1,
@@ -194,12 +193,7 @@ test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
     ({ processes, subscription, yields }) =>
       processes[1].subscriptions.unshift({ ...subscription, yields: yields.slice(1) }),
   ],
-  [
-    'topic-refusal',
-    'could not publish 3',
-    ({ calls }) => assign(calls[3], { outcome: 'ERR_TUTTI_UNSUPPORTED: upgrade c' }),
-  ],
-  ['topic-refusal', 'beside c', ({ calls }) => assign(calls[0], { oldMembers: { some: ['c'], throughout: ['c'] } })],
+  ['topic-refusal', 'could not publish 3', ({ calls }) => assign(calls[3], { outcome: 'ERR_TUTTI_STATE: broken' })],
   ['topic-termination', 'still waits for 3', ({ calls }) => assign(calls[3], { outcome: undefined })],
   ['topic-termination', 'never received 6', ({ receipts }) => receipts.pop()],
 ])('%s reports: %s', (checker, text, spoil) => {

@@ -1,7 +1,7 @@
 // The variants in which `npm run soak` and `npm run hashes` run each workload of the simulator.
 import { withReleases } from '../compat/load-releases.mjs'
 
-/** The flags of `tutti sim` for each variant of a workload. The value of `--release` names a release. */
+/** The flags of `tutti sim` for each variant of a workload. `flagsOf` adds the value of `--release`. */
 const FLAGS = {
   plain: [],
   congested: ['--congested'],
@@ -19,18 +19,16 @@ const FLAGS = {
   'peers-servers': ['--peers', '--servers', '3', '--no-logs'],
   'peers-majority': ['--peers', '--servers', '3', '--logs', '--confirm', 'majority'],
   'peers-everything': ['--peers', '--servers', '3', '--logs', '--voters-max', '3', '--sealed', '--congested'],
-  'mixed-peers': ['--peers', '--release', 'newest'],
-  mixed: ['--release', 'newest'],
-  'mixed-seats': ['--servers', '3', '--logs', '--release', 'newest'],
-  'mixed-majority': ['--servers', '3', '--logs', '--confirm', 'majority', '--release', 'newest'],
-  'mixed-0.2': ['--release', '0.2'],
-  'mixed-seats-0.2': ['--servers', '3', '--logs', '--release', '0.2'],
+  'mixed-peers': ['--peers', '--release'],
+  mixed: ['--release'],
+  'mixed-seats': ['--servers', '3', '--logs', '--release'],
+  'mixed-majority': ['--servers', '3', '--logs', '--confirm', 'majority', '--release'],
 }
 
 export const VARIANTS = Object.keys(FLAGS)
 
 /** By workload: the flags that it cannot take. */
-const IMPOSSIBLE = { byzantine: ['--voters-max', '--servers'], recovery: ['--no-logs'], pods: ['0.2'] }
+const IMPOSSIBLE = { byzantine: ['--voters-max', '--servers'], recovery: ['--no-logs'] }
 
 /** The members of `recovery` always keep logs, so its variant `logs` would be the plain one. */
 export const isPossible = (workload, variant) =>
@@ -39,11 +37,7 @@ export const isPossible = (workload, variant) =>
 /** Builds the release that the variant needs from the git history. */
 export async function flagsOf(variant) {
   const flags = [...FLAGS[variant]]
-  if (flags.at(-2) === '--release') flags.push(await releaseDir(flags.pop()))
+  if (flags.at(-1) === '--release')
+    flags.push(await withReleases(({ buildRelease, PREVIOUS_RELEASE }) => buildRelease(PREVIOUS_RELEASE)))
   return flags
 }
-
-const releaseDir = name =>
-  withReleases(({ buildRelease, PREVIOUS_RELEASE, V0_2 }) =>
-    buildRelease({ newest: PREVIOUS_RELEASE, 0.2: V0_2 }[name]),
-  )

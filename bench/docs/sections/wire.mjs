@@ -1,6 +1,7 @@
-import { runWire, whyNoWire } from 'tutti/bench'
+import { whyNoWire } from '../../../build/bench/harness/namespaces/availability.js'
 import { measureShuffled } from '../../../build/bench/harness/shuffled.js'
 import { PLATEAU_SECONDS } from '../../../build/bench/harness/throughput.js'
+import { runWire } from '../../../build/bench/wire/run.js'
 
 const CASES = [
   ['tutti, 100 Mbit/s', { system: 'tutti', mbit: 100, receivers: 1 }],

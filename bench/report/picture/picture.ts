@@ -93,11 +93,8 @@ function programGroups(results: readonly ProgramResult[]): ThroughputGroup[] {
   })
 }
 
-/**
- * Throughput of W2, or of W1 if W2 was not measured, by message size and message class.
- * @deprecated Use `reportPicture`.
- */
-export function throughputGroups(results: readonly WorkloadResult[]): ThroughputGroup[] {
+/** Throughput of W2, or of W1 if W2 was not measured, by message size and message class. */
+function throughputGroups(results: readonly WorkloadResult[]): ThroughputGroup[] {
   const hasW2 = results.some(({ workload }) => workload === 'W2')
   const rows = results.filter(({ workload }) => workload === (hasW2 ? 'W2' : 'W1'))
   const sizes = [...new Set(rows.map(({ bytes }) => bytes))]
@@ -108,11 +105,8 @@ export function throughputGroups(results: readonly WorkloadResult[]): Throughput
   })
 }
 
-/**
- * Goodput of W5 by order and rate of loss.
- * @deprecated Use `reportPicture`.
- */
-export function lossSeries({ points }: LossResult): LossSeries[] {
+/** Goodput of W5 by order and rate of loss. */
+function lossSeries({ points }: LossResult): LossSeries[] {
   const orders = [...new Set(points.map(({ order }) => order))]
   return orders.map(order => ({
     name: order,

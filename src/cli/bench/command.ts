@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises'
-import { Command, InvalidArgumentError, Option } from 'commander'
+import { Command, InvalidArgumentError } from 'commander'
 import { reportPicture, SCALE_SIZES } from 'tutti/bench'
 import { version } from '../../base/version.js'
 import { atLeast, listOf, positiveNumber, wholeNumber } from '../member-options.js'
@@ -34,12 +34,6 @@ export function benchCommand(): Command {
     .option('--seconds <s>', 'duration of each measurement', positiveNumber, 5)
     .option('--samples <n>', 'number of latencies to measure at each load', atLeast(1), 5000)
     .option('--repetitions <n>', 'number of runs; the result is their median (default: 3; 10 in failover)', atLeast(1))
-    .addOption(
-      new Option(
-        '--api <api>',
-        'deprecated, use the workload api: the listener in throughput, order, latency and loss',
-      ).choices(['batch', 'message']),
-    )
     .option(
       '--no-trains',
       'send one packet per system call in throughput and order, as on systems without UDP segmentation',

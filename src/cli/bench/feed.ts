@@ -1,15 +1,8 @@
 import { Command } from 'commander'
 import { TuttiError } from 'tutti'
-import {
-  BROKER_NAMES,
-  type BrokerName,
-  brokerVersion,
-  type FeedCase,
-  type FeedResult,
-  type FeedSystem,
-  runFeed,
-  whyNoBroker,
-} from 'tutti/bench'
+import { BROKER_NAMES, type BrokerName, brokerVersion, whyNoBroker } from '../../../bench/feed/brokers.js'
+import type { FeedSystem } from '../../../bench/feed/clients.js'
+import { type FeedCase, type FeedResult, runFeed } from '../../../bench/feed/run.js'
 import { version } from '../../base/version.js'
 import { thousands } from '../columns.js'
 import { listOf } from '../member-options.js'
@@ -52,7 +45,7 @@ p50, p99    from the publisher's call to a subscriber's listener, in ms
 
 Examples:
   tutti bench feed
-  tutti bench feed --rates 1000 --warm-up 25 --baseline ../tutti-0.3`,
+  tutti bench feed --rates 1000 --warm-up 25 --baseline ../tutti-0.10`,
     )
   return addComparisonOptions(command, WARM_UP_SECONDS).action(measure)
 }

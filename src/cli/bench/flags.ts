@@ -1,7 +1,7 @@
 /* What `tutti bench` and its subcommands share in reading their flags. */
 import { type Command, InvalidArgumentError } from 'commander'
 import { TuttiError } from 'tutti'
-import { loadRelease, type Release } from 'tutti/sim'
+import { loadRelease, type Release } from '../../sim/release.js'
 import { atLeast, positiveNumber, wholeNumber, zeroOrMore } from '../member-options.js'
 
 export function within(text: string, min: number, max: number): number {

@@ -1,4 +1,7 @@
-import { type LinkFigures, type LinkResult, type LinkScenario, linkChanges } from 'tutti/bench'
+import type { LinkFigures } from '../../../bench/links/figures.js'
+import type { LinkResult } from '../../../bench/links/run.js'
+import type { LinkScenario } from '../../../bench/links/scenario.js'
+import { linkChanges } from '../../../bench/links/scenarios.js'
 import { fixed, percent, type TableRow, tableText } from './output.js'
 
 const TRAFFIC_NAMES = ['Mbit/s', 'goodput %', 'wire', 'p99 sender', 'p99 other', 'TCP %']

@@ -1,16 +1,11 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { TuttiError } from 'tutti'
-import {
-  LINK_SCENARIOS,
-  type LinkRunner,
-  type LinkScenario,
-  measureLinks,
-  optionsLacking,
-  realScenarios,
-  runLinks,
-  simulateLinks,
-  whyNoShapedLinks,
-} from 'tutti/bench'
+import { whyNoShapedLinks } from '../../../bench/harness/namespaces/availability.js'
+import { measureLinks, realScenarios } from '../../../bench/links/real/runner.js'
+import { type LinkRunner, runLinks } from '../../../bench/links/run.js'
+import type { LinkScenario } from '../../../bench/links/scenario.js'
+import { LINK_SCENARIOS } from '../../../bench/links/scenarios.js'
+import { simulateLinks } from '../../../bench/links/simulated.js'
 import { version } from '../../base/version.js'
 import { positiveNumber, wholeNumber } from '../member-options.js'
 import { releaseIn } from './flags.js'
@@ -82,7 +77,7 @@ per message   all packets for each message of a feed, without idle traffic
 Examples:
   tutti bench links --list
   tutti bench links '^(one|four)/'
-  tutti bench links '^feed.*8M' --baseline ../tutti-0.2
+  tutti bench links '^feed.*8M' --baseline ../tutti-0.10
   tutti bench links 'loss.*208K' --seed 2 --json
   sudo tutti bench links --real '^four/8M' --seconds 60`,
     )
@@ -95,11 +90,11 @@ async function measure(scenarios: readonly LinkScenario[], flags: LinksFlags): P
   const print = (object: object, text: string): void =>
     void process.stdout.write(flags.json ? `${JSON.stringify(object)}\n` : text)
   if (flags.list) return print({ scenarios }, linksList(scenarios))
-  const [runner, playable] = flags.real ? [realRunner(), scenarios] : await simulatedRunner(scenarios, flags)
+  const runner = flags.real ? realRunner() : await simulatedRunner(flags)
   const seconds = flags.real ? 2 * (SET_UP_SECONDS + flags.seconds) : SCENARIO_SECONDS
   if (flags.real) await warnIfBusy()
-  const links = await withProgress('links', playable.length, seconds * playable.length, step =>
-    runLinks(playable, runner, ({ name }) => step(name)),
+  const links = await withProgress('links', scenarios.length, seconds * scenarios.length, step =>
+    runLinks(scenarios, runner, ({ name }) => step(name)),
   )
   print({ version, machine: machine(), seed: flags.real ? undefined : flags.seed, links }, linksTable(links))
 }
@@ -124,22 +119,10 @@ function realRunner(): LinkRunner {
   return measureLinks
 }
 
-/** Also returns the scenarios that the older builds can play, and names the others on standard error. */
-async function simulatedRunner(
-  scenarios: readonly LinkScenario[],
-  flags: LinksFlags,
-): Promise<[LinkRunner, readonly LinkScenario[]]> {
+async function simulatedRunner(flags: LinksFlags): Promise<LinkRunner> {
   const release = flags.release === undefined ? undefined : await releaseIn(flags.release)
   const baseline = flags.baseline === undefined ? undefined : await releaseIn(flags.baseline)
-  const playable = scenarios.filter(scenario => {
-    const [lacking] = [release, baseline].flatMap(build => (build === undefined ? [] : optionsLacking(scenario, build)))
-    if (lacking !== undefined)
-      process.stderr.write(`skipping ${scenario.name}: the older build lacks the option ${lacking}\n`)
-    return lacking === undefined
-  })
-  if (playable.length === 0)
-    throw new TuttiError('ERR_TUTTI_OPTION', 'the older build can play none of these scenarios')
-  return [scenario => simulateLinks(scenario, { seed: flags.seed, release, baseline }), playable]
+  return scenario => simulateLinks(scenario, { seed: flags.seed, release, baseline })
 }
 
 function scenariosOf(text: string): LinkScenario[] {

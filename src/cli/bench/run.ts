@@ -1,5 +1,4 @@
 import {
-  type Api,
   type BenchReport,
   BYZANTINE_CASES,
   type ByzantineResult,
@@ -55,7 +54,6 @@ export interface BenchFlags {
   readonly samples: number
   readonly repetitions?: number
   readonly trains: boolean
-  readonly api?: Api
   readonly json?: boolean
   readonly svg?: string
 }
@@ -113,8 +111,6 @@ const lengthOf = (flags: BenchFlags) => ({
   repetitions: flags.repetitions ?? REPETITIONS,
 })
 
-const waysOf = ({ trains, api }: BenchFlags) => ({ trains, api })
-
 const secondsOf = (runs: number, flags: BenchFlags) => runs * (flags.seconds + warmUpOf(flags) + START_SECONDS)
 
 /**
@@ -139,22 +135,22 @@ function bySize<Result>(
 
 async function throughput(flags: BenchFlags): Promise<WorkloadResult[]> {
   const { sizes = SIZES, members, repetitions = REPETITIONS } = flags
-  const runs = (sizes.length + 1) * repetitions * (THROUGHPUT_RUNS + (flags.api === 'batch' ? 1 : 0))
+  const runs = (sizes.length + 1) * repetitions * THROUGHPUT_RUNS
   return withProgress('throughput', runs, secondsOf(runs, flags), async step => {
     const results: WorkloadResult[] = []
     for (const bytes of sizes)
-      results.push(...(await runW1({ ...optionsOf(flags, 'throughput', bytes, step), ...waysOf(flags), members })))
+      results.push(...(await runW1({ ...optionsOf(flags, 'throughput', bytes, step), trains: flags.trains, members })))
     results.push(
-      ...(await runOneToOne({ ...optionsOf(flags, 'one to one', ONE_TO_ONE_BYTES, step), ...waysOf(flags) })),
+      ...(await runOneToOne({ ...optionsOf(flags, 'one to one', ONE_TO_ONE_BYTES, step), trains: flags.trains })),
     )
     return results
   })
 }
 
 const orders = (flags: BenchFlags): Promise<WorkloadResult[]> =>
-  bySize('order', ORDER_RUNS, SIZES, flags, options => runW2({ ...options, ...waysOf(flags) }))
+  bySize('order', ORDER_RUNS, SIZES, flags, options => runW2({ ...options, trains: flags.trains }))
 
-type SizeOptions = Omit<W1Options, 'trains' | 'api'>
+type SizeOptions = Omit<W1Options, 'trains'>
 
 function optionsOf(flags: BenchFlags, label: string, bytes: number, step: ReportRun): SizeOptions {
   return {
@@ -173,7 +169,6 @@ async function latency(flags: BenchFlags): Promise<LatencyResult> {
       seconds,
       samples,
       repetitions,
-      api: flags.api,
       onRun: (name, { p50Ms, p99Ms }) => step(`latency, ${name}: p50 ${p50Ms.toFixed(3)}, p99 ${p99Ms.toFixed(3)} ms`),
     }),
   )
@@ -195,7 +190,6 @@ async function loss(flags: BenchFlags): Promise<LossResult | { readonly skipped:
       members,
       lossPercents: flags.loss,
       ...lengthOf(flags),
-      api: flags.api,
       onRun: (name, figures) => step(`loss, ${name}: ${rate(figures)}`),
     }),
   )

@@ -76,8 +76,7 @@ function throughputTable(results: readonly WorkloadResult[]): string {
     ]
   })
   const ofFifo = hasOrders ? ['of fifo'] : []
-  const title = results.some(({ api }) => api === 'message') ? 'workload' : 'batch listener'
-  const head = [title, 'size', 'messages/s', 'MB/s', 'ceiling', 'of ceiling', ...ofFifo]
+  const head = ['batch listener', 'size', 'messages/s', 'MB/s', 'ceiling', 'of ceiling', ...ofFifo]
   return tableText([...head, 'CPU us', 'of ceiling', 'repairs', 'path'], rows)
 }
 

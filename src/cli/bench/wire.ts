@@ -1,6 +1,7 @@
 import { Command } from 'commander'
 import { TuttiError } from 'tutti'
-import { runWire, type WireCase, type WireResult, whyNoWire } from 'tutti/bench'
+import { whyNoWire } from '../../../bench/harness/namespaces/availability.js'
+import { runWire, type WireCase, type WireResult } from '../../../bench/wire/run.js'
 import { version } from '../../base/version.js'
 import { thousands } from '../columns.js'
 import { listOf } from '../member-options.js'
@@ -47,7 +48,7 @@ sender     the same for the sender, which also pays for the emulated network
 Examples:
   sudo tutti bench wire
   sudo tutti bench wire --mbit 1000 --receivers 5
-  sudo tutti bench wire --mbit 100 --peers --sealed --baseline ../tutti-0.3`,
+  sudo tutti bench wire --mbit 100 --peers --sealed --baseline ../tutti-0.10`,
     )
   return addComparisonOptions(command, WARM_UP_SECONDS).action(measure)
 }
@@ -55,8 +56,7 @@ Examples:
 async function measure(flags: WireFlags): Promise<void> {
   const { receivers, bytes, baseline, warmUp: warmUpSeconds, seconds, repetitions } = flags
   const { peers: hasPeers = false, sealed: isSealed = false } = flags
-  if (baseline !== undefined && (await releaseIn(baseline)).lacks?.has('secret') && isSealed)
-    throw new TuttiError('ERR_TUTTI_OPTION', '--sealed needs the option secret, which the older build lacks')
+  if (baseline !== undefined) await releaseIn(baseline)
   const obstacle = whyNoWire()
   if (obstacle !== undefined)
     throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `\`tutti bench wire\` cannot run here: ${obstacle}`)

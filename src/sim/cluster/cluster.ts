@@ -1,5 +1,3 @@
-import type { Ability } from '../abilities.js'
-import { lacks } from '../abilities.js'
 import { lastFaultsOf } from '../account/last-faults.js'
 import { PacketLog } from '../account/packet-log.js'
 import { traceLinesOf } from '../account/remark.js'
@@ -28,11 +26,6 @@ export interface ClusterPlan<App extends Application> {
   /** Starts the application in a new process. It must call `process.join` at once. */
   run(process: HostProcess): App
   readonly network?: Omit<SimulationOptions, 'seed'>
-  /**
-   * If true, all hosts keep the older build until `upgrade` is called. By default some begin with it, and a restart may
-   * upgrade them.
-   */
-  readonly upgradesByHand?: boolean
   /** By default, each process with a log has its own time of day. */
   readonly sharesClock?: boolean
   /** The guarantee that an unexpected error breaks. Default: 'no-errors'. */
@@ -111,7 +104,7 @@ export class SimCluster<App extends Application = Application> {
     this.#site = { sim, group, options, sharesClock: plan.sharesClock, losses, foundings }
     this.#congester = new Congester(this.sim, options)
     this.#upgrades = new SeededRandom(seed).fork().fork().fork().fork()
-    const old = this.#upgradesByItself ? this.some(this.#upgrades, hosts) : hosts
+    const old = this.#isUpgrading ? this.some(this.#upgrades, hosts) : hosts
     for (const name of hosts)
       this.#hosts.set(name, { release: (old.includes(name) && options.release) || THIS_RELEASE, starts: 0 })
   }
@@ -135,22 +128,6 @@ export class SimCluster<App extends Application = Application> {
     return this.hosts.flatMap(host => this.application(host) ?? [])
   }
 
-  /** Whether a host has the older build. */
-  get runsOlderRelease(): boolean {
-    return [...this.#hosts.values()].some(({ release }) => release !== THIS_RELEASE)
-  }
-
-  /** Older releases have faults that the drills find. So they get none, except 0.3 alone, as a negative control. */
-  get isHeldToDrills(): boolean {
-    const { release, upgrade } = this.options
-    return !this.runsOlderRelease || (upgrade === false && !lacks(release, 'recovery'))
-  }
-
-  /** Whether checkers demand that ability of the process. A release without it is judged only as a negative control. */
-  isHeldTo(ability: Ability, process: HostProcess): boolean {
-    return this.options.upgrade === false || !process.lacks(ability)
-  }
-
   get isCongested(): boolean {
     return this.#congester.isCongested
   }
@@ -170,8 +147,7 @@ export class SimCluster<App extends Application = Application> {
   check(): Violation[] {
     return [
       ...this.sim.check(),
-      // A release before 0.7 can lose a change in silence.
-      ...(this.#oldStarts === 0 ? judge(LOSS_CHECKERS, this.losses.history(this.processes)).violations : []),
+      ...judge(LOSS_CHECKERS, this.losses.history(this.processes)).violations,
       ...judge(FOUNDING_CHECKERS, this.foundings.searches).violations,
       ...judge(PROGRESS_CHECKERS, this.progress.periods).violations,
       ...judge(LOCK_CHECKERS, this.locks.tenures).violations,
@@ -279,7 +255,7 @@ export class SimCluster<App extends Application = Application> {
       if (host.process?.isRunning) continue
       // A process that has left ends only now, so that its application could read its last events.
       host.process?.kill()
-      if (host.starts > 0 && this.#upgradesByItself && this.#upgrades.chance(0.5)) this.upgrade(name)
+      if (host.starts > 0 && this.#isUpgrading && this.#upgrades.chance(0.5)) host.release = THIS_RELEASE
       host.release = release ?? host.release
       host.application = undefined
       host.process = new HostProcess(name, ++host.starts, host.release, this.#site, how =>
@@ -334,11 +310,6 @@ export class SimCluster<App extends Application = Application> {
     if (host !== undefined) this.#removed.set(name, host)
     this.#hosts.delete(name)
     this.sim.dns.unlist(name)
-  }
-
-  /** The next process of this host runs the current release. */
-  upgrade(host: string): void {
-    this.#hosts.get(host)!.release = THIS_RELEASE
   }
 
   /** Separates these hosts from the others. Returns a function that ends the partition. */
@@ -414,13 +385,13 @@ export class SimCluster<App extends Application = Application> {
     return Math.min(able.length, votersMax, logged.length > 0 ? servers : Infinity)
   }
 
-  get #upgradesByItself(): boolean {
-    return this.options.release !== undefined && this.options.upgrade !== false && !this.#plan.upgradesByHand
+  get #isUpgrading(): boolean {
+    return this.options.release !== undefined && this.options.upgrade !== false
   }
 
   #add(name: string): Host<App> {
     const { release, upgrade } = this.options
-    const isOld = upgrade === false || (this.#upgradesByItself && this.#upgrades.chance(0.5))
+    const isOld = upgrade === false || (this.#isUpgrading && this.#upgrades.chance(0.5))
     const host = this.#removed.get(name) ?? { release: (isOld && release) || THIS_RELEASE, starts: 0 }
     this.#hosts.set(name, host)
     return host

@@ -56,12 +56,12 @@ export class Drill {
   /** Acts only in some seeds, and then leaves the network healed. */
   async run(): Promise<void> {
     const { cluster, random } = this.#site
-    if (!cluster.isHeldToDrills || !random.chance(DRILLS)) return
+    if (!random.chance(DRILLS)) return
     await this.#recover()
     const lasting =
       cluster.processes[0].group!.view.members.filter(({ voter }) => voter).length > 2 ? LASTING_FAULTS : []
     const [faults, moves] = [this.#site.allowed(lasting), this.#site.allowed(MOVES)]
-    if (cluster.usesMajority && !cluster.runsOlderRelease && lasting.length > 0 && random.chance(0.4)) await this.#lag()
+    if (cluster.usesMajority && lasting.length > 0 && random.chance(0.4)) await this.#lag()
     else if (moves.length > 0 && random.chance(moves.length > 2 ? 0.6 : 0.4)) await this.#move(random.pick(moves))
     else if (faults.length > 0) await this.#endure(random.pick(faults))
     await this.#recover()

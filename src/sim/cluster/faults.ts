@@ -1,6 +1,5 @@
 import type { TuttiError } from '../../base/errors.js'
 import type { SendOptions } from '../../runtime/send-options.js'
-import { lacks } from '../abilities.js'
 import type { Damage } from '../damage.js'
 import { DAMAGES, damageFile, logFilesOf } from '../damage.js'
 import type { SeededRandom } from '../random.js'
@@ -55,9 +54,7 @@ export function isDiskFailure(error: unknown): boolean {
 
 /** Whether a call was refused because its member is leaving, or has been stopped by its failing disk. */
 export function isRefusalOfLeaver({ code, cause }: TuttiError, process: HostProcess): boolean {
-  // The locks of releases before 0.4 give no cause.
-  const isOfDisk = cause === undefined ? process.isOld && process.hasFailingDisk : isDiskFailure(cause)
-  return code === 'ERR_TUTTI_LEFT' && (process.isLeaving || isOfDisk)
+  return code === 'ERR_TUTTI_LEFT' && (process.isLeaving || isDiskFailure(cause))
 }
 
 /** Offers a plain message. A member that its disk has stopped refuses it a moment before it reports the failure. */
@@ -133,12 +130,6 @@ export class FaultInjector<Own extends string = never> {
     await (own?.[fault as Own]?.inflict ?? this.#common[fault as ClusterFault])(host)
   }
 
-  /** Restarts a host with the current release. */
-  upgrade(host: string): Promise<void> {
-    this.#cluster.upgrade(host)
-    return this.inflict(this.#random.pick(['crash', 'graceful restart'] as const), host)
-  }
-
   /** Ends the run's faults, in some seeds with a `Drill`. */
   async drill(): Promise<void> {
     const { sim } = this.#cluster
@@ -173,23 +164,6 @@ export class FaultInjector<Own extends string = never> {
     const exemptions: Exemption<ClusterFault | Move | Own>[] = [
       { faults: ['confirm off and on'], when: !this.#cluster.usesMajority, because: 'the option is off' },
       { faults: DISK_FAULTS, when: !hasLogs, because: 'there are no disks' },
-      {
-        faults: [...MAJORITY_FAULTS, 'repeated pauses', 'broken link', 'deaf host', 'flapping', 'long delay'],
-        when: !hasLogs && lacks(options.release, 'recovery') && this.#cluster.runsOlderRelease,
-        because: 'without logs, a release before 0.3 needs an operator after it has lost its quorum',
-      },
-      {
-        // A crash at a step follows a move.
-        faults: ['address change', 'crash at a step'],
-        when: !hasLogs && lacks(options.release, 'storage') && this.#cluster.runsOlderRelease,
-        because:
-          'before 0.5, a member that moves leaves a silent voter behind, so one more failure can block the group',
-      },
-      {
-        faults: ['rejecting firewall'],
-        when: lacks(options.release, 'storage') && this.#cluster.runsOlderRelease,
-        because: 'before 0.5, a refused port ends a lease',
-      },
       {
         faults: ['scaling in and out', 'maintenance', 'shared hosts'],
         when: options.servers !== serversOf(this.#cluster).length,
@@ -315,11 +289,9 @@ export class FaultInjector<Own extends string = never> {
         if (isDiskFailure(error)) process.kill({}, DISK_FAILURE)
       }
       process.group!.prependListener('error', die)
-      process.hasFailingDisk = this.#cluster.logOf(host) !== undefined
       await this.#breakDisk(host, 'failing')
       // A call to the disk may have failed without having returned yet.
       await this.#plan.work(50)
-      process.hasFailingDisk = false
       this.#cluster.start([host])
     },
   }
@@ -411,9 +383,7 @@ export class FaultInjector<Own extends string = never> {
     }
     const dir = cluster.logOf(host)
     cluster.heal()
-    if (dir === undefined || !(await settle()) || cluster.process(host)!.lacks('storage')) return
-    // A log heals only in a group with seats, and one member of 0.2 switches those off.
-    if (cluster.hosts.some(each => cluster.process(each)?.lacks('recovery'))) return
+    if (dir === undefined || !(await settle())) return
     // A log heals only beside a majority with working disks, and a workload may have broken another one.
     const disks = cluster.hosts.flatMap(each =>
       cluster.logOf(each) ? cluster.sim.disk(each, cluster.logOf(each)!) : [],

@@ -1,7 +1,6 @@
 import type { Endpoint } from '../../base/types.js'
 import { isSame } from '../../wire/endpoints.js'
 import { SEARCH_MS } from '../../wire/timing.js'
-import type { Ability } from '../abilities.js'
 import type { SimNetworkPort } from '../sim-network.js'
 import type { Simulation } from '../simulation.js'
 import type { WorkloadCheckers } from './checker.js'
@@ -52,7 +51,6 @@ const PROMPT_MS_MAX = 2
 interface Audited {
   readonly sim: Simulation
   readonly processes: readonly HostProcess[]
-  isHeldTo(ability: Ability, process: HostProcess): boolean
 }
 
 /** Records whom each new process could have reached while it searched for its group. */
@@ -69,7 +67,7 @@ export class FoundingAuditor {
   watch(process: HostProcess, port: SimNetworkPort): void {
     const { sim } = this.#cluster
     this.#ports.set(process, port)
-    if (process.options.byzantine !== undefined || !this.#cluster.isHeldTo('newcomers', process)) return
+    if (process.options.byzantine !== undefined) return
     let fromMs: number | undefined
     let reached: ReachedMember[] = []
     /** The endpoints of the members that have been in a group without this process. */
@@ -91,7 +89,7 @@ export class FoundingAuditor {
       if (endpoints.length === 0) return
       port.onReach = undefined
       // A member that passes a view before its start has it from its log, and restarts that group.
-      if (!port.process.isStarted || this.#hasOlderMember(endpoints)) return
+      if (!port.process.isStarted) return
       look()
       const hasFoundGroup = [...running].some(known => endpoints.some(endpoint => isSame(endpoint, known)))
       this.searches.push({ process: process.id, fromMs: fromMs!, untilMs: sim.nowMs, hasFoundGroup, reached })
@@ -99,20 +97,12 @@ export class FoundingAuditor {
     keepLooking()
   }
 
-  /** The invitation of an older member does not say that its group is provisional. */
-  #hasOlderMember(view: readonly Endpoint[]): boolean {
-    return this.#cluster.processes.some(process => {
-      const own = this.#ports.get(process)?.endpoint
-      return own && view.some(endpoint => isSame(endpoint, own)) && !this.#cluster.isHeldTo('newcomers', process)
-    })
-  }
-
   /** @param before  the result of the previous look */
   #reach(from: SimNetworkPort, member: HostProcess, before: readonly ReachedMember[]): ReachedMember | undefined {
     const { sim } = this.#cluster
     const to = this.#ports.get(member)!
     const isUp = member.isActive && !to.process.isPaused && member.group!.hasQuorum
-    if (!isUp || !this.#cluster.isHeldTo('newcomers', member) || sim.isCongested) return undefined
+    if (!isUp || sim.isCongested) return undefined
     if (from.peers !== undefined && !from.peers.addresses.includes(to.endpoint.address)) return undefined
     const ways = [sim.way(from.process.name, member.host), sim.way(member.host, from.process.name)]
     if (ways.some(way => way.isMulticastCut || way.isUnicastCut || way.bytesMax < Infinity)) return undefined

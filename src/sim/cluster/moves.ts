@@ -1,5 +1,4 @@
 import type { SeededRandom } from '../random.js'
-import { THIS_RELEASE } from '../release.js'
 import type { SimCluster } from './cluster.js'
 import type { ClusterFault } from './fault-kinds.js'
 import { probeChannelOf } from './progress.js'
@@ -213,8 +212,7 @@ export class Moves implements Record<Move, () => Promise<void>> {
   async #add(hosts: readonly string[]): Promise<void> {
     const cluster = this.#cluster
     cluster.note(`the operator starts ${hosts.join(' ')}`)
-    // A new host gets the build that the others run. The cluster might choose an older one.
-    cluster.start(hosts, cluster.runsOlderRelease ? undefined : THIS_RELEASE)
+    cluster.start(hosts)
     await this.#until(`${hosts.join(' ')} have not joined`, () => hosts.every(host => cluster.isReady(host)))
   }
 

@@ -28,9 +28,9 @@ export interface ClusterOptions extends CongestionOptions {
    * it off and on. Default: 'all'.
    */
   readonly confirm?: 'all' | 'majority' | undefined
-  /** An older build, from `loadRelease`. Hosts begin with it, and are upgraded when they restart. */
+  /** The previous release, from `loadRelease`. Hosts begin with it, and are upgraded when they restart. */
   readonly release?: Release | undefined
-  /** If false, all hosts keep the older build. Default: true. */
+  /** If false, all hosts keep that release. Default: true. */
   readonly upgrade?: boolean | undefined
   /** Adds the packets of this period of simulated time to the `lines` of a run. It does not change the run. */
   readonly packets?: PacketPeriod | undefined
@@ -66,12 +66,9 @@ export const rejectUnknownWorkloadOptions = (
 
 export const majorityOf = (count: number): number => (count >> 1) + 1
 
-/**
- * @param needs  what the workload uses of a release, by the names in `Release.lacks`
- * @throws RangeError if the options make no sense together
- */
-export function checkClusterOptions(options: ClusterOptions, needs: readonly string[] = []): void {
-  const { logs, sealed, peers, congested, votersMax, servers, confirm = 'all', release, upgrade } = options
+/** @throws RangeError if the options make no sense together */
+export function checkClusterOptions(options: ClusterOptions): void {
+  const { logs, sealed, peers, congested, votersMax, servers, confirm = 'all', upgrade } = options
   for (const [name, value] of Object.entries({ logs, sealed, peers, congested, upgrade }))
     if (value !== undefined && typeof value !== 'boolean')
       throw new TypeError(`${name} must be true or false, not ${value}`)
@@ -83,11 +80,6 @@ export function checkClusterOptions(options: ClusterOptions, needs: readonly str
   if (confirm !== 'all' && confirm !== 'majority')
     throw new RangeError(`confirm must be 'all' or 'majority', not ${confirm}`)
   if (confirm === 'majority' && !(logs && servers)) throw new RangeError("confirm: 'majority' needs logs and servers")
-  const used = [...needs, sealed && 'secret', votersMax && 'votersMax', servers && 'quorumMin']
-  const missing = used.find(name => name && release?.lacks?.has(name))
-  if (missing === 'quorumMin')
-    throw new RangeError('the older build has no `quorumMin`, so it cannot share a group with `servers`')
-  if (missing) throw new RangeError(`the older build has no \`${missing}\`, which this run needs`)
 }
 
 function checkPeriod(period: PacketPeriod): void {
@@ -110,23 +102,12 @@ export function sizeOf({ votersMax, servers }: ClusterOptions, random: SeededRan
   return votersMax === undefined ? (servers ?? random.pick(sizes)) : votersMax + 1 + random.below(4)
 }
 
-/** Combines the options of the cluster with an application's own, and translates them for the release that it runs. */
-export function joinOptionsOf(cluster: DeployedOptions, own: JoinOptions, release: Release): JoinOptions {
-  const { lacks } = release
+/** Combines the options of the cluster with an application's own. */
+export function joinOptionsOf(cluster: DeployedOptions, own: JoinOptions): JoinOptions {
   const { logs, votersMax, servers, confirm, failureTimeoutMs = own.failureTimeoutMs } = cluster
   const peers = cluster.peers ? [PEERS_NAME] : undefined
   const options = { ...(logs && { log: { dir: 'log' } }), peers, votersMax, servers, ...own, failureTimeoutMs }
-  if (options.log && options.servers && !lacks?.has('confirm')) Object.assign(options, { confirm })
-  if (options.servers !== undefined) {
-    // An older member needs the options that `servers` implies.
-    options.expect = options.quorumMin = lacks?.has('servers') ? majorityOf(options.servers) : undefined
-    if (lacks?.has('servers')) options.servers = undefined
-  }
-  if (options.log && lacks?.has('log.checkpointBytes'))
-    options.log = withoutUndefined({ ...options.log, checkpointBytes: undefined })
-  return withoutUndefined(options)
+  if (options.servers === undefined) return options
+  // `servers` implies `expect` and `quorumMin`.
+  return { ...options, ...(options.log && { confirm }), expect: undefined, quorumMin: undefined }
 }
-
-/** A release refuses an option that it does not know, even if it is undefined. */
-const withoutUndefined = <T extends object>(options: T): T =>
-  Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined)) as T

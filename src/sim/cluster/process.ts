@@ -4,7 +4,6 @@ import type { Group } from '../../group/group.js'
 import { openGroup } from '../../group/open-group.js'
 import type { JoinOptions } from '../../runtime/join-options.js'
 import { hash32 } from '../../wire/checksum.js'
-import { type Ability, lacks } from '../abilities.js'
 import { type Release, THIS_RELEASE } from '../release.js'
 import { rotating, rotatingNetwork } from '../rotation.js'
 import type { SimNetworkPort } from '../sim-network.js'
@@ -60,7 +59,6 @@ export class HostProcess {
   options: JoinOptions = {}
   isRunning = true
   isLeaving = false
-  hasFailingDisk = false
   /** Whether its log is open, if it has one, and its member runs. */
   isLaunched = false
   readonly #site: ClusterSite
@@ -79,13 +77,9 @@ export class HostProcess {
     site.sim.faults.end(`process ${host}`)
   }
 
-  /** Whether it runs the older build. That may be as able as the current one, so ask `lacks` what it can do. */
+  /** Whether it runs the older build. */
   get isOld(): boolean {
     return this.release !== THIS_RELEASE
-  }
-
-  lacks(ability: Ability): boolean {
-    return lacks(this.release, ability)
   }
 
   /** Whether it can make a call now: it has joined, and is neither paused nor leaving. */
@@ -126,7 +120,7 @@ export class HostProcess {
 
   async #join(own: JoinOptions, opener: typeof openGroup): Promise<Group> {
     const { sim, group: name, options: cluster, losses, foundings } = this.#site
-    const { logger = SILENT, ...stated } = joinOptionsOf(cluster, own, this.release)
+    const { logger = SILENT, ...stated } = joinOptionsOf(cluster, own)
     const options = { name: this.host, ...stated, logger: losses.listen(this.id, logger) }
     this.options = options
     this.#hasLife = true
@@ -141,7 +135,7 @@ export class HostProcess {
       return opener(group, given, ports)
     })
     this.group = group
-    if (!this.isOld) losses.attach(this.id, group)
+    losses.attach(this.id, group)
     // The application first gets the results of its last calls.
     group.on('left', () => sim.at(sim.nowMs + 1, () => this.#stop('has left')))
     return group

@@ -12,8 +12,6 @@ interface WorkloadPlan<Options> {
   readonly guarantees: readonly string[]
   /** Default: true. */
   readonly hasDrills?: boolean
-  /** What it uses of a release, by the names in `Release.lacks`. */
-  readonly needs?: readonly string[]
   /** Its options besides those of the cluster. */
   readonly ownOptions?: readonly string[]
   readonly Run: new (seed: number, options: Options) => { play(): Promise<Verdict> }
@@ -24,9 +22,9 @@ export function clusterWorkload<Options extends ClusterOptions>(
   options: Options,
   plan: WorkloadPlan<Options>,
 ): Workload {
-  const { name, guarantees, hasDrills = true, needs, ownOptions, Run } = plan
+  const { name, guarantees, hasDrills = true, ownOptions, Run } = plan
   rejectUnknownWorkloadOptions(name, options, ownOptions)
-  checkClusterOptions(options, needs)
+  checkClusterOptions(options)
   const ofDrills = { ...PROGRESS_CHECKERS, ...LOCK_CHECKERS, ...(options.confirm === 'majority' && LAGGARD_CHECKERS) }
   return {
     guarantees: [

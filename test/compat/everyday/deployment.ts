@@ -1,5 +1,6 @@
 import type { Group, JoinOptions, MemoryPort } from 'tutti'
-import { type Release, Simulation } from 'tutti/sim'
+import { Simulation } from 'tutti/sim'
+import type { Release } from '../../../src/sim/release.js'
 
 /** The defaults in a heap of 128 MiB, at a thirty-second of the size, so that little data reaches each limit. */
 export const HEAP_BYTES = 4 << 20

@@ -1,6 +1,5 @@
-import { loadRelease } from 'tutti/sim'
 import { expect, test, vi } from 'vitest'
-import { THIS_RELEASE } from '../../../src/sim/release.js'
+import { loadRelease, THIS_RELEASE } from '../../../src/sim/release.js'
 import { buildRelease, ROOT } from '../release.js'
 import { ACCEPTED, type Accepted } from './accepted.js'
 import { Deployment } from './deployment.js'

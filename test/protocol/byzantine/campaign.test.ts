@@ -1,11 +1,12 @@
-import { byzantineWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { runWorkload } from '../../../src/sim/workload.js'
 import {
   checkByzantine,
   checkProgress,
   checkSnapshots,
   type HonestLife,
 } from '../../../src/sim/workloads/byzantine/checkers.js'
+import { byzantineWorkload } from '../../../src/sim/workloads/byzantine/run.js'
 import { batchOf, Council } from './council.js'
 
 test('the guarantees hold, and equal seeds give equal runs', { tags: 'slow' }, async () => {

@@ -1,5 +1,7 @@
-import { LINK_SCENARIOS, type LinkScenario, simulateLinks } from 'tutti/bench'
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import type { LinkScenario } from '../../../bench/links/scenario.js'
+import { LINK_SCENARIOS } from '../../../bench/links/scenarios.js'
+import { simulateLinks } from '../../../bench/links/simulated.js'
 import { STATUS } from '../../../src/protocol/byzantine/messages.js'
 import { MinimumRate } from '../../../src/protocol/byzantine/transport/minimum-rate.js'
 import { isSame } from '../../../src/wire/endpoints.js'

@@ -1,5 +1,6 @@
-import { LINK_SCENARIOS, simulateLinks } from 'tutti/bench'
 import { describe, expect, test } from 'vitest'
+import { LINK_SCENARIOS } from '../../../bench/links/scenarios.js'
+import { simulateLinks } from '../../../bench/links/simulated.js'
 import { COMPARED, type Figure, isWorse, measure, readRecords, type Score } from '../../compat/link-records.js'
 import { LIMITS, objectionsTo, TRADES } from '../../compat/link-trades.js'
 import { byTier, EVERY_CASE } from '../../tier.js'

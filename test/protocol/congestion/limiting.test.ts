@@ -1,9 +1,11 @@
 // @module-tag slow
 
-import { LINK_SCENARIOS, simulateLinks } from 'tutti/bench'
-import { ORDERS, SeededRandom, Simulation } from 'tutti/sim'
+import { SeededRandom, Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { median } from '../../../bench/harness/figures.js'
+import { LINK_SCENARIOS } from '../../../bench/links/scenarios.js'
+import { simulateLinks } from '../../../bench/links/simulated.js'
+import { ORDERS } from '../../../src/sim/order-mix.js'
 import { EVERY_CASE } from '../../tier.js'
 
 describe.each([undefined, 3])('among ten members with votersMax %s', votersMax => {

@@ -1,7 +1,9 @@
 // @module-tag slow
 
-import { LINK_SCENARIOS, type LinkScenario, type SimulatedLinkOptions, simulateLinks } from 'tutti/bench'
 import { describe, expect, test } from 'vitest'
+import type { LinkScenario } from '../../../bench/links/scenario.js'
+import { LINK_SCENARIOS } from '../../../bench/links/scenarios.js'
+import { type SimulatedLinkOptions, simulateLinks } from '../../../bench/links/simulated.js'
 import { EVERY_CASE, SOAK } from '../../tier.js'
 
 async function goodputOf(

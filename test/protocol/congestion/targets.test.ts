@@ -1,9 +1,10 @@
 // @module-tag slow
 
-import { LINK_SCENARIOS, type LinkScenario, simulateLinks } from 'tutti/bench'
 import { expect, test } from 'vitest'
 import { median } from '../../../bench/harness/figures.js'
-import { STEADY_SCENARIOS } from '../../../bench/links/scenarios.js'
+import type { LinkScenario } from '../../../bench/links/scenario.js'
+import { LINK_SCENARIOS, STEADY_SCENARIOS } from '../../../bench/links/scenarios.js'
+import { simulateLinks } from '../../../bench/links/simulated.js'
 import { EVERY_CASE, SOAK } from '../../tier.js'
 
 interface Target {

@@ -1,7 +1,8 @@
 // @module-tag slow
 
-import { recoveryWorkload, runWorkload } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { runWorkload } from '../../../src/sim/workload.js'
+import { recoveryWorkload } from '../../../src/sim/workloads/recovery/run.js'
 import { EVERY_CASE } from '../../tier.js'
 
 /** `npm run soak -- seeds:recovery` runs more. */

@@ -1,13 +1,15 @@
-import { LINK_SCENARIOS, type LinkScenario, measureLinks, optionsLacking, simulateLinks } from 'tutti/bench'
 import { expect, test, vi } from 'vitest'
 import { FeedMeter } from '../../../bench/links/feed-meter.js'
 import { figuresOf } from '../../../bench/links/figures.js'
 import { Meter, smallMessage } from '../../../bench/links/meter.js'
+import { measureLinks } from '../../../bench/links/real/runner.js'
+import type { LinkScenario } from '../../../bench/links/scenario.js'
+import { LINK_SCENARIOS } from '../../../bench/links/scenarios.js'
+import { simulateLinks } from '../../../bench/links/simulated.js'
 import { linksTable } from '../../../src/cli/bench/links-table.js'
 import { openGroup } from '../../../src/group/open-group.js'
-import { THIS_RELEASE } from '../../../src/sim/release.js'
 import { runHere } from '../../cli/run-here.js'
-import { buildRelease, hasRelease, V0_1 } from '../../compat/release.js'
+import { buildRelease, hasRelease, PREVIOUS_RELEASE } from '../../compat/release.js'
 
 const scenario = (name: string): LinkScenario => LINK_SCENARIOS.find(each => each.name === name)!
 const brief = (name: string): LinkScenario => ({ ...scenario(name), warmUpMs: 20, measureMs: 60 })
@@ -128,17 +130,18 @@ test('all members run the baseline, except a last one with another release', { t
   await simulateLinks(brief('frames/8M'), { baseline, release })
   expect(baseline.openGroup.mock.calls.map(([, { name }]) => name).join()).toBe('m0,m1,m2,m3,m0,m1,m2')
   expect(release.openGroup).toHaveBeenCalledOnce()
-  const older = { ...THIS_RELEASE, lacks: new Set(['votersMax', 'secret']) }
-  expect(['one/8M', 'followers/8M'].map(name => optionsLacking(scenario(name), older))).toEqual([[], ['votersMax']])
 })
 
-test.runIf(hasRelease(V0_1))('the command skips what the baseline cannot play', { tags: 'slow' }, async () => {
-  const run = (pattern: string) => runHere('bench', 'links', pattern, '--baseline', buildRelease(V0_1))
-  const { code, stdout, stderr } = await run('^frames-doze(-followers)?/8M')
+test.runIf(hasRelease(PREVIOUS_RELEASE))('the command measures a baseline', { tags: 'slow' }, async () => {
+  const { code, stdout } = await runHere(
+    'bench',
+    'links',
+    '^frames-doze/8M',
+    '--baseline',
+    buildRelease(PREVIOUS_RELEASE),
+  )
   expect(code).toBe(0)
-  expect(stdout).toMatch(/\nframes-doze\/8M +0.60 +\S+ +0.2 .*\n\npackets .*\nframes-doze\/8M .*\n {2}data +\d/)
-  expect(stderr).toContain('skipping frames-doze-followers/8M: the older build lacks the option votersMax')
-  expect(await run('^followers/8M')).toMatchObject({ code: 2, stderr: expect.stringContaining('can play none') })
+  expect(stdout).toMatch(/\nframes-doze\/8M +0.60 .*\n\npackets .*\nframes-doze\/8M .*\n {2}data +\d/)
 })
 
 test('the command lists scenarios, and prints the figures of those that match', { tags: 'slow' }, async () => {

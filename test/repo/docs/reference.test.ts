@@ -41,8 +41,6 @@ test('an option is missed although its type has no section', { tags: 'slow' }, (
 /** By entry point: the pages that continue its own. */
 const FURTHER_PAGES: Record<string, string[]> = {
   tutti: ['docs/reference/api/byzantine.md'],
-  'tutti/sim': ['docs/internals/campaigns.md'],
-  'tutti/bench': ['docs/internals/benchmarks.md'],
 }
 
 describe.each(entries)('the reference page of $name', ({ name, path, exports }) => {

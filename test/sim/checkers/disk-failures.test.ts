@@ -8,8 +8,7 @@ const FAILED = new TuttiError('ERR_TUTTI_LOG', 'EIO: simulated')
 const FULL = new TuttiError('ERR_TUTTI_LOG', 'ENOSPC: simulated')
 const DAMAGED = new TuttiError('ERR_TUTTI_LOG', 'A record is damaged.')
 const left = (cause?: Error) => new TuttiError('ERR_TUTTI_LEFT', 'The member has left.', { cause })
-const processOf = (isOld: boolean, hasFailingDisk: boolean) =>
-  ({ isLeaving: false, isOld, hasFailingDisk }) as HostProcess
+const STAYING = { isLeaving: false } as HostProcess
 
 test.for<[string, boolean, TuttiError]>([
   ['an end that its failed disk has caused', true, left(FAILED)],
@@ -18,28 +17,20 @@ test.for<[string, boolean, TuttiError]>([
   ['an end by another error of its log', false, left(DAMAGED)],
   ['an end by an I/O error that is not of its log', false, left(new Error('EIO'))],
 ])('a member that does not leave may reject a call with %s: %s', ([, isExcused, error]) => {
-  expect(isRefusalOfLeaver(error, processOf(false, true))).toBe(isExcused)
+  expect(isRefusalOfLeaver(error, STAYING)).toBe(isExcused)
   expect(isDiskFailure(error)).toBe(isExcused)
 })
 
 test('a failed disk does not turn another error into a refusal', () => {
   const error = new TuttiError('ERR_TUTTI_EXCLUDED', 'The member was excluded.', { cause: FAILED })
-  expect(isRefusalOfLeaver(error, processOf(false, true))).toBe(false)
+  expect(isRefusalOfLeaver(error, STAYING)).toBe(false)
 })
 
-test('an older release may omit the cause, but only while its disk fails', () => {
-  expect(isRefusalOfLeaver(left(), processOf(true, true))).toBe(true)
-  expect(isRefusalOfLeaver(left(), processOf(true, false))).toBe(false)
-  expect(isRefusalOfLeaver(left(FULL), processOf(true, true))).toBe(false)
-})
-
-test.for([
-  ['an older', 'ERR_TUTTI_STATE', 'ENOSPC', true],
-  ['a current', 'ERR_TUTTI_STATE', 'ENOSPC', false],
-  ['an older', 'ERR_TUTTI_STATE', 'EACCES', false],
-  ['an older', 'ERR_TUTTI_LEFT', 'ENOSPC', false],
-] as const)('%s Byzantine member may report %s because of %s: %s', ([age, code, cause, expected]) => {
-  const error = new TuttiError(code, 'A checkpoint failed.', { cause: Object.assign(new Error(), { code: cause }) })
-  for (const each of [error, new TuttiError(code, error.message, { cause: error })])
-    expect(isExcused(each, { isOld: age === 'an older', isRemoved: false })).toBe(expected)
+test.for<[string, TuttiError, boolean, boolean]>([
+  ['its end, once it is removed', left(), true, true],
+  ['its end while it is listed', left(), false, false],
+  ['a failed disk', left(FAILED), false, true],
+  ['a full disk', new TuttiError('ERR_TUTTI_STATE', 'A checkpoint failed.', { cause: FULL }), true, false],
+])('an honest Byzantine member reports %s', ([, error, isRemoved, expected]) => {
+  expect(isExcused(error, isRemoved)).toBe(expected)
 })

@@ -14,7 +14,7 @@ import { type Ruling, rule } from '../../../src/sim/workloads/outages/oracle.js'
 /** Observations of one process at one moment, or milliseconds that pass. A process is named by its host and a number. */
 type Step = readonly [process: string, ...OutageObservation[]] | number
 
-const LOGS: OutageScope = { servers: 3, size: 'servers', hasLogs: true, isMixed: false }
+const LOGS: OutageScope = { servers: 3, size: 'servers', hasLogs: true }
 const MEMORY: OutageScope = { ...LOGS, hasLogs: false }
 const UNSIZED: OutageScope = { ...MEMORY, size: 'none' }
 
@@ -32,8 +32,8 @@ function historyOf(scope: OutageScope, steps: readonly Step[]): OutageHistory {
   return new OutageHistory(scope, entries)
 }
 
-function start(process: string, { role = 'server' as HostRole, disk = process[0], isOld = false } = {}): Step {
-  return [process, { type: 'start', host: process[0], name: process[0], role, disk, isOld, lacksRecovery: isOld }]
+function start(process: string, { role = 'server' as HostRole, disk = process[0] } = {}): Step {
+  return [process, { type: 'start', host: process[0], name: process[0], role, disk }]
 }
 const kill = (...processes: string[]): Step[] => processes.map(process => [process, { type: 'stop', how: 'killed' }])
 const cut = (...processes: string[]): Step[] => [
@@ -134,7 +134,6 @@ describe('the oracle', () => {
     ['two seats of three, after the view has shrunk', 'continue', LOGS, shrunk('abc')],
     ['the same if the group has failed to hand out seats', 'continue', LOGS, shrunk()],
     ['the same without `servers`', 'wait', QUORUM_MIN, shrunk()],
-    ['the same after an older joiner has switched seats off', 'wait', { ...LOGS, isMixed: true }, shrunk()],
     [
       'one seat, and an empty disk under a known name',
       'wait',
@@ -407,9 +406,9 @@ const BROKEN: [checker: string, what: string, OutageScope, Step[]][] = [
   ],
   [
     'no-lost-write',
-    'a write lost beside an older release without a merge',
-    { ...MEMORY, isMixed: true },
-    [start('d1', { isOld: true }), ...view(2, 'a1 b1 c1 d1'), ...reads('d1', read([]))],
+    'a write lost at a joiner without a merge',
+    MEMORY,
+    [start('d1'), ...view(2, 'a1 b1 c1 d1'), ...reads('d1', read([]))],
   ],
   ['no-lost-write', 'a lone server that replaces the map of three', UNSIZED, replaced([network(false)], 'b2')],
   [
@@ -458,7 +457,6 @@ const EXCUSED: Record<OutageException, [OutageScope, Step[]]> = {
   'write lost after a report of a possible loss': [MEMORY, replaced([['b2', POSSIBLE_LOSS]])],
   'write lost to a group that wrote behind a partition': [MEMORY, replaced([network(false)])],
   'write kept by a member that waits for a silent host': [UNSIZED, besideWaiting([network(false)])],
-  'write lost beside an older release': [{ ...MEMORY, isMixed: true }, replaced([start('d1', { isOld: true })])],
   'lease in another lineage': [UNSIZED, [...view(1, 'c1', 'Y'), ['a1', grant(1n)], ['c1', grant(2n)]]],
   'lease of a paused process': [LOGS, [['a1', grant(1n), { type: 'pause', ms: 3_000 }], 2_000, ['b1', grant(2n)]]],
 }
@@ -489,12 +487,7 @@ test.for<[string, Step[], string[]]>([
   expect(violations.map(({ checker }) => checker)).toEqual(expected)
 })
 
-test.for<[string, boolean, boolean, string[]]>([
-  ['of 0.3 behind a partition', true, false, []],
-  ['of 0.3 on a healthy network', true, true, ['no-lost-write']],
-  ['of this release behind a partition', false, false, ['no-lost-write']],
-])('restarted servers join a founder %s, and replace the map later', ([, isOld, isHealthy, expected]) => {
-  const founder: Step = ['d1', { type: 'start', host: 'd', name: 'd', role: 'server', isOld, lacksRecovery: false }]
-  const steps = replaced([network(isHealthy), founder, ...view(1, 'd1', 'Y'), network(true), 5_000, ...kill('d1')])
-  expect(check(MEMORY, steps).violations.map(({ checker }) => checker)).toEqual(expected)
+test('restarted servers must not join a founder from behind a partition, and replace the map later', () => {
+  const steps = replaced([network(false), start('d1'), ...view(1, 'd1', 'Y'), network(true), 5_000, ...kill('d1')])
+  expect(check(MEMORY, steps).violations.map(({ checker }) => checker)).toEqual(['no-lost-write'])
 })

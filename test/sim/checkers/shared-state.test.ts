@@ -66,7 +66,6 @@ function check(steps: readonly Step[], scope: Partial<StateScope> = {}) {
 }
 
 const LOSS: Step = ['a', discarded(1), copy('replaced', 2), copy('final', 2)]
-const REFORM: Step = ['a', { type: 'waiting', reason: 'no-quorum', remedy: '' }, { type: 'reform' }]
 const MAJORITY = { quorumMin: 2 }
 const LONE_CALL: Step = ['a', view('X', 'a', 2), call(1, 'set')]
 const REUNITED = view('X', 'abc', 3)
@@ -120,8 +119,6 @@ const BROKEN: [checker: string, title: string, steps: Step[], scope?: Partial<St
   ['no-silent-wait', 'a long silence', [['a', call(1, 'open')], 9_000, ['a', done(1)]]],
   ['healing', 'a call that never settles', [['a', call(1, 'lock'), { type: 'end' }]]],
   ['healing', 'a group that never settles', [['sim', { type: 'unsettled' }]]],
-  ['healing', 'a reform although a quorum is alive', [['b', STOP], REFORM]],
-  ['healing', 'a reform despite logs', [['b', STOP], ['c', STOP], REFORM], { hasLogs: true }],
   ['no-errors', 'an error event', [['a', { type: 'error', message: 'broken' }]]],
   ['no-errors', 'an unexplained rejection', [['a', call(1, 'set'), reject(1, 'LEFT')]]],
   ['no-errors', 'such a rejection just before a crash', [['a', call(1, 'set'), reject(1, 'LEFT'), STOP]]],
@@ -137,7 +134,6 @@ const EXCUSED: [StateException, steps: Step[], scope?: Partial<StateScope>][] = 
   ['write lost by acceptLoss', [['a', ...set(1)], ['b', call(3, 'acceptLoss'), done(3), ...set(2)], LOSS]],
   ['second winner in another lineage', [['a', ...add(1)], ['c', ...add(2)]]],
   ['second winner after a loss', [['a', ...add(1), STOP], ['b', ...add(2)]]],
-  ['reform after a lost quorum', [['b', STOP], ['c', STOP], REFORM]],
   ['lease in another lineage', [['a', grant(1n)], ['c', grant(2n)]]],
   ['lease of a paused process', [['a', grant(1n), PAUSE], 2_000, ['b', grant(2n)]]],
 ]

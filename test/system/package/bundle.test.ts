@@ -3,9 +3,10 @@ import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
-import { loadRelease, Simulation } from 'tutti/sim'
+import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
+import { loadRelease } from '../../../src/sim/release.js'
 
 const root = join(import.meta.dirname, '../../..')
 const entries = Object.values(manifest.exports).flatMap(entry => (typeof entry === 'string' ? [] : entry.default))
@@ -85,7 +86,6 @@ test('with source maps enabled, a stack trace names the sources', { tags: 'slow'
 
 test('the simulator runs a bundled release beside its own', { tags: 'slow' }, async () => {
   const release = await loadRelease(root)
-  expect(release.lacks).toEqual(new Set())
   const sim = new Simulation()
   const groups = await sim.until(
     Promise.all([

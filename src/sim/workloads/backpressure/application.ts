@@ -19,7 +19,6 @@ import {
 } from './history.js'
 import { isInDoubt, type Operations } from './operations.js'
 import {
-  awaitableBy,
   type BackpressurePlan,
   type Flood,
   type ProtocolCall,
@@ -95,8 +94,7 @@ export class Shop implements Application {
     }
     // A snapshot follows the messages that its provider has yet to read.
     const waitsForReader = plan.hasState && (restoresSlowly || plan.readers.some(({ stream }) => stream === 'group'))
-    const isOlderJoin = plan.hasState && this.#process.lacks('machines')
-    const joined = await operations.run(name, 'join', { waitsForReader, isOlderJoin }, async () => {
+    const joined = await operations.run(name, 'join', { waitsForReader }, async () => {
       this.#group = await this.#process.join({ ...join, state: plan.hasState ? state : undefined })
       this.#listen()
     })
@@ -212,7 +210,7 @@ export class Shop implements Application {
     if (isServer) await group.channel(CALLS).answer(() => '30 cents')
     // No timeout ends a transaction that waits for a backlog.
     const options = { protocol, prepareMsMax: 600_000 }
-    this.#transactions = await release.transactions!(group, 'orders', isServer ? PARTICIPANT : null, options)
+    this.#transactions = await release.transactions(group, 'orders', isServer ? PARTICIPANT : null, options)
     await this.#transactions.waitFor(this.#servers)
   }
 
@@ -226,7 +224,7 @@ export class Shop implements Application {
       if (reader.style === 'stuck') await relief
       else if (reader.style === 'slow') await Promise.race([relief, sim.sleep(SLOW_READ_MS)])
       else if (reader.style === 'loop' && callsLeft-- > 0) {
-        const kind = random.pick(awaitableBy(this.#process.release, reader.awaits))
+        const kind = random.pick(reader.awaits)
         const reply = { stream: reader.stream, messageBytes: 3_000 }
         const { failure } = await (kind === 'send' ? this.send(reply, true) : this.call(kind, true))
         // Each further call could take five seconds to fail.

@@ -13,9 +13,6 @@ import {
 /** The most that the read-ahead counts for a message in addition to its bytes. */
 const MESSAGE_OVERHEAD_BYTES = 512
 
-/** How long a call waits before it gives up. */
-const STUCK_MS = 5_000
-
 const isOverflow = ({ codes }: Failure): boolean => codes.includes('ERR_TUTTI_OVERFLOW')
 const isUnread = ({ codes }: Failure): boolean => codes.includes('ERR_TUTTI_UNREAD')
 const nameOf = ({ kind, startMs }: ApiCall): string => `its ${kind} of ${startMs.toFixed(1)} ms`
@@ -87,8 +84,7 @@ function* handover({ tenures, writes }: BackpressureHistory): Generator<Finding>
 
 /**
  * ERR_TUTTI_UNREAD ends only a wait that needs more than the read-ahead limit. While other readers wait too, any
- * message may be in the way. Otherwise only those on the paths of the call are. While an older joiner waits for
- * its snapshot, half a window suffices, because that joiner may keep no more.
+ * message may be in the way. Otherwise only those on the paths of the call are.
  */
 function* readAhead(history: BackpressureHistory): Generator<Finding> {
   const { operations, receptions, readAheadBytes, latencyMsMax } = history
@@ -101,10 +97,7 @@ function* readAhead(history: BackpressureHistory): Generator<Finding> {
       !isSole || paths.includes(pathOf(from, to)) ? bytes + MESSAGE_OVERHEAD_BYTES : 0,
     )
     const bytes = levels.findLast(({ atMs }) => atMs < endMs)?.bytes ?? 0
-    const holdsUpJoiner = operations.some(
-      join => join.isOlderJoin && join.startMs <= endMs - STUCK_MS && (join.endMs ?? Infinity) >= endMs,
-    )
-    if (bytes < (holdsUpJoiner ? readAheadBytes / 8 : readAheadBytes))
+    if (bytes < readAheadBytes)
       yield {
         process: member,
         what: `gave up ${nameOf(operation)} with ${bytes} of ${readAheadBytes} bytes in its way`,

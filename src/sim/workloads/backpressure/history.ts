@@ -13,8 +13,6 @@ export interface ApiCall {
   readonly startMs: number
   /** Whether a loop that reads the group or a channel awaits the call. */
   readonly isInLoop: boolean
-  /** Whether it is the `join` of a release before 0.4 with the option `state`. */
-  readonly isOlderJoin?: boolean | undefined
   /** The paths on which its messages keep their place. */
   readonly paths: readonly string[]
   /** Whether the call had to stay behind sends that were waiting while it ran, or waits for a reader by design. */

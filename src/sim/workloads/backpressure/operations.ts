@@ -3,7 +3,7 @@ import type { Timeline } from '../../cluster/timeline.js'
 import type { Simulation } from '../../simulation.js'
 import { type ApiCall, type BackpressureHistory, failureOf } from './history.js'
 
-interface Circumstances extends Partial<Pick<ApiCall, 'isInLoop' | 'isOlderJoin' | 'paths'>> {
+interface Circumstances extends Partial<Pick<ApiCall, 'isInLoop' | 'paths'>> {
   readonly waitsForReader?: boolean
 }
 
@@ -45,21 +45,12 @@ export class Operations {
   async run(
     member: string,
     kind: ApiCall['kind'],
-    { isInLoop = false, isOlderJoin, paths = [], waitsForReader = false }: Circumstances,
+    { isInLoop = false, paths = [], waitsForReader = false }: Circumstances,
     call: () => Promise<unknown>,
   ): Promise<ApiCall> {
     const isBehindBacklog = waitsForReader || paths.some(path => this.backlog(path) > 0)
     const startMs = this.#sim.nowMs
-    const operation: ApiCall = {
-      member,
-      kind,
-      startMs,
-      isInLoop,
-      isOlderJoin,
-      paths,
-      isBehindBacklog,
-      wasQueueFull: false,
-    }
+    const operation: ApiCall = { member, kind, startMs, isInLoop, paths, isBehindBacklog, wasQueueFull: false }
     const open = this.#open.get(member) ?? new Set()
     this.#history.operations.push(operation)
     this.#timeline.note(member, () => describe(operation))

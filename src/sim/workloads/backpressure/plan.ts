@@ -1,10 +1,8 @@
 import type { Order } from '../../../base/types.js'
 import { PROTOCOLS, type Protocol } from '../../../protocol/commit/decision.js'
-import { lacks } from '../../abilities.js'
 import { type ClusterOptions, namesOf, sizeOf } from '../../cluster/options.js'
 import { ORDERS } from '../../order-mix.js'
 import type { SeededRandom } from '../../random.js'
-import type { Release } from '../../release.js'
 
 /** Where messages are read: in the group's own sequence, or in that of a channel. */
 export const STREAMS = ['group', 'jobs'] as const
@@ -32,10 +30,6 @@ export type SlowReader = { readonly name: string; readonly stream: StreamKind } 
   | { readonly style: 'absent' | 'stuck' | 'slow' }
   | { readonly style: 'loop'; readonly awaits: readonly (ProtocolCall | 'send')[] }
 )
-
-/** A release without parking reads ahead only for sends, so any other call can deadlock its loop. */
-export const awaitableBy = <Call>(release: Release, calls: readonly Call[]): readonly (Call | 'send')[] =>
-  lacks(release, 'parking') ? ['send'] : calls
 
 /** What happens during the backlog. `visit`: a member joins, makes calls, fills its window and leaves. */
 export type BacklogStep = 'calls' | 'visit' | 'join' | 'leave' | 'pause' | 'marathon'

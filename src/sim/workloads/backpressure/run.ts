@@ -1,5 +1,4 @@
 import { deferred } from '../../../base/async.js'
-import { lacks } from '../../abilities.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import type { ClusterOptions } from '../../cluster/options.js'
 import { clusterWorkload } from '../../cluster/workload.js'
@@ -21,28 +20,14 @@ const PATIENT = { afterMs: 3_600_000, then: 'exclude' } as const
 const SETTLING_MS_MAX = 60_000
 /** More than the packets of a sender's ring, so that no fixed reserve suffices. */
 const MARATHON_CALLS = 2_200
-/**
- * The guarantees that a release without parking gives too. With one of its members in the view, protocols cannot
- * overtake unread messages.
- */
-const MIXED_GUARANTEES = ['write-order', 'handover', 'delivery']
-
-const guaranteesOf = ({ release }: ClusterOptions): string[] =>
-  lacks(release, 'parking') ? MIXED_GUARANTEES : Object.keys(BACKPRESSURE_CHECKERS)
 
 /**
  * A workload in which members use locks, maps, calls and transactions, and join and leave, while slow readers keep
  * other members' windows closed.
  */
 export function backpressureWorkload(options: ClusterOptions = {}): Workload {
-  const guarantees = guaranteesOf(options)
-  return clusterWorkload(options, {
-    name: 'backpressure',
-    guarantees,
-    needs: ['group.call', 'transactions'],
-    hasDrills: false,
-    Run: BackpressureRun,
-  })
+  const guarantees = Object.keys(BACKPRESSURE_CHECKERS)
+  return clusterWorkload(options, { name: 'backpressure', guarantees, hasDrills: false, Run: BackpressureRun })
 }
 
 class BackpressureRun {
@@ -94,12 +79,11 @@ class BackpressureRun {
 
   play(): Promise<Verdict> {
     const { plan, history } = this.#stage
-    const guarantees = guaranteesOf(this.#cluster.options)
     this.#cluster.note(JSON.stringify(plan))
     return this.#cluster.verdict(this.#schedule(), () => {
       for (const reception of history.receptions)
         reception.unreadBytesMax = unreadBytesMax(plan, reception.member, this.#membersMax)
-      const violations = checkBackpressure(history).filter(({ checker }) => guarantees.includes(checker))
+      const violations = checkBackpressure(history)
       return { violations, figures: this.#figures() }
     })
   }

@@ -4,7 +4,6 @@ import type { TuttiError } from '../../../base/errors.js'
 import type { Ports } from '../../../base/ports.js'
 import { rosterOf } from '../../../group/byzantine.js'
 import type { Group } from '../../../group/group.js'
-import { isFullError } from '../../../log/disk.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import { checkOptions } from '../../../runtime/options.js'
 import type { Replica } from '../../../services/replica/replica.js'
@@ -41,8 +40,6 @@ export class ChainHost implements Application {
   readonly name: string
   /** Whether a change of members has added this host. */
   isNewcomer = false
-  /** Whether its process runs a release that cannot change the members. */
-  isOutdated = false
   /** Whether its next snapshot fails. */
   hasOutage = false
   /** Undefined while the member is down or joining. */
@@ -58,7 +55,6 @@ export class ChainHost implements Application {
   readonly #list: List
   readonly #isLiar: boolean
   readonly #isTwin: boolean
-  #isOld = false
   #hasJoined = false
   #isOpening = false
   #sends = 0
@@ -84,14 +80,11 @@ export class ChainHost implements Application {
   run(process: HostProcess): this {
     const { list, isChanging, hasLogs, checkpointBytes, random } = this.#stage
     const { name } = this
-    // Only the log of a release with `reconfigure` tells a member that starts with a later list which one applies.
-    const mayKnow = this.isIn(list) && this.#hasJoined && (!isChanging || (hasLogs && !this.isOutdated))
+    // Only its log tells a member that starts with a later list which one applies.
+    const mayKnow = this.isIn(list) && this.#hasJoined && (!isChanging || hasLogs)
     const members = mayKnow && list !== this.#list && random.chance(0.5) ? list : this.#list
     const firstStart = this.isNewcomer && !this.#hasJoined ? { firstStart: true } : {}
-    this.#isOld = process.isOld
-    this.isOutdated = process.lacks('reconfigure') && !this.#isLiar
-    // Such a release does not know the option, and joins anyway.
-    const twin = this.#isTwin && !process.lacks('reconfigure') ? { twin: true } : {}
+    const twin = this.#isTwin ? { twin: true } : {}
     const options = {
       name,
       byzantine: { key: members[name], members, checkpointBytes, ...twin, ...firstStart },
@@ -133,7 +126,7 @@ export class ChainHost implements Application {
   /** Approves the list of the change that is under way. */
   approve(): void {
     const { list, isChanging } = this.#stage
-    if (isChanging && !this.isOutdated) this.#track(this.group?.reconfigure({ members: list }))
+    if (isChanging) this.#track(this.group?.reconfigure({ members: list }))
   }
 
   readonly #lie = (group: string, options: JoinOptions, ports: Ports): Liar => {
@@ -211,19 +204,13 @@ export class ChainHost implements Application {
   }
 
   #note(error: TuttiError): void {
-    if (!isExcused(error, { isOld: this.#isOld, isRemoved: !this.isIn(this.#stage.list) }))
-      this.errors.push(error.message)
+    if (!isExcused(error, !this.isIn(this.#stage.list))) this.errors.push(error.message)
   }
 }
 
-/** An older build does not recognize the errors of the simulator's log as its own, and may wrap them once more. */
-const isCausedByFullDisk = ({ cause }: Error): boolean =>
-  isFullError(cause) || (cause instanceof Error && isCausedByFullDisk(cause))
-
 /** Whether a fault of the run explains an error of an honest member. */
-export function isExcused(error: TuttiError, { isOld, isRemoved }: { isOld: boolean; isRemoved: boolean }): boolean {
+export function isExcused(error: TuttiError, isRemoved: boolean): boolean {
   const { code, cause } = error
   const hasEnded = code === 'ERR_TUTTI_REMOVED' || code === 'ERR_TUTTI_LEFT'
-  // Releases before 0.4 emit `error` instead of a warning when a checkpoint does not fit on the disk.
-  return (hasEnded ? isRemoved : isOld && isCausedByFullDisk(error)) || cause === OUTAGE || isDiskFailure(error)
+  return (hasEnded && isRemoved) || cause === OUTAGE || isDiskFailure(error)
 }

@@ -1,13 +1,10 @@
-import type { TuttiError } from '../../../base/errors.js'
 import { MEMBERS_MAX } from '../../../protocol/byzantine/roster.js'
-import { lacks } from '../../abilities.js'
 import type { Violation } from '../../checkers/index.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { DISK_FAULTS } from '../../cluster/fault-kinds.js'
 import { breakLink, FaultInjector } from '../../cluster/faults.js'
 import { type ClusterOptions, checkClusterOptions, rejectUnknownWorkloadOptions } from '../../cluster/options.js'
 import { SeededRandom } from '../../random.js'
-import { type Release, THIS_RELEASE } from '../../release.js'
 import type { Simulation } from '../../simulation.js'
 import type { Verdict, Workload } from '../../workload.js'
 import { COMPACTED_BYTES, LARGE_SNAPSHOT_BYTES } from './chain.js'
@@ -48,7 +45,7 @@ export function byzantineWorkload(options: ByzantineWorkloadOptions = {}): Workl
   if (options.confirm === 'majority')
     throw new RangeError("a Byzantine group has no confirm: 'majority': it waits for over two thirds of its members")
   rejectUnknownWorkloadOptions('byzantine', options, ['members', 'twins'])
-  checkClusterOptions(options, ['byzantine'])
+  checkClusterOptions(options)
   if (members < 4 || members > MEMBERS_MAX || members % 3 !== 1)
     throw new RangeError(`a Byzantine group has 4, 7, 10 … ${MEMBERS_MAX} members, not ${members}`)
   if (twins > members - 2) throw new RangeError(`${members} members can have at most ${members - 2} twins`)
@@ -82,7 +79,6 @@ class ByzantineRun implements ByzantineStage {
   #changes = 0
   #outages = 0
   #absences = 0
-  #refusedChanges = 0
   #restarts = 0
   #overlaps = 0
   #pauses = 0
@@ -126,7 +122,7 @@ class ByzantineRun implements ByzantineStage {
     this.#twins = twinned.map(name => this.#newHost(name, 'twin', `${name}'`))
     this.#honest = this.#hosts.filter(({ name }) => !faulty.has(name))
     this.#allot(this.list)
-    this.hasLoops = this.#hasOpenings && random.chance(0.5)
+    this.hasLoops = random.chance(0.5)
   }
 
   async play(): Promise<Verdict> {
@@ -135,10 +131,9 @@ class ByzantineRun implements ByzantineStage {
     try {
       this.#cluster.start()
       await this.#untilJoined(this.#hosts)
-      // A newer twin would sign for a checkpoint format that crashes the other process, and with it the simulation.
       for (const { host, name } of this.#twins) {
         sim.faults.begin('workload', `twin of ${name} on the host ${host}`)
-        this.#cluster.start([host], this.#cluster.process(name)!.release)
+        this.#cluster.start([host])
       }
       await this.#untilJoined(this.#twins)
       for (let phase = 0; phase < PHASES; phase++) await this.#phase()
@@ -208,20 +203,6 @@ class ByzantineRun implements ByzantineStage {
     return this.#all.at(-1)!
   }
 
-  get #mayBeOutdated(): boolean {
-    return lacks(this.#options.release, 'reconfigure')
-  }
-
-  /** Releases before 0.4 let no newcomer vote without the epoch's first checkpoint, and try that only once. */
-  get #hasOpenings(): boolean {
-    return this.#options.release === undefined
-  }
-
-  /** What a new host must run. Undefined if either build will do, so that the cluster chooses. */
-  get #newcomerRelease(): Release | undefined {
-    return this.#mayBeOutdated ? THIS_RELEASE : undefined
-  }
-
   #faults(list: List): number {
     return Object.keys(list).filter(name => this.sim.auditor.faulty.has(name)).length
   }
@@ -229,37 +210,17 @@ class ByzantineRun implements ByzantineStage {
   /** Chooses the members that may restart or move, so that none of these lists has more than k faults. */
   #allot(...lists: List[]): void {
     const room = Math.min(...lists.map(list => faultsMaxOf(list) - this.#faults(list)))
-    const spare = this.#honest.slice(0, Math.max(0, room))
-    this.#restartable = this.hasLogs ? [...this.#honest] : spare
-    this.#movable = this.#options.upgrade === false && this.#mayBeOutdated ? [] : [...spare]
+    this.#movable = this.#honest.slice(0, Math.max(0, room))
+    this.#restartable = [...(this.hasLogs ? this.#honest : this.#movable)]
   }
 
-  /** Draws the next list. Returns undefined if members of an older release stand in its way. */
-  async #prepareChange(): Promise<List | undefined> {
+  /** Draws the next list. */
+  async #prepareChange(): Promise<List> {
     const { sim, random } = this
     const next = drawChange(this.list, sim.auditor.faulty, this.#names, this.#options.members === undefined, random)
     // A member that is still joining is one of the k, and the next ones may be others.
     sim.heal()
     await sim.runUntil(() => this.#honest.every(({ group }) => group !== undefined), SETTLE_MS)
-    const needed = [...this.#hosts, ...this.#twins].filter(host => host.isIn(next) || this.#honest.includes(host))
-    const outdated = needed.filter(({ isOutdated }) => isOutdated)
-    if (!this.#mayBeOutdated) return next
-    await sim.run(600)
-    const obstacle = outdated.find(host => host.isIn(next) && this.#honest.includes(host))
-    const caller = this.#honest.find(({ isOutdated }) => !isOutdated)
-    if (obstacle !== undefined && caller !== undefined) {
-      const refusal = await sim.until(caller.group!.reconfigure({ members: next }).catch((error: TuttiError) => error))
-      if (refusal?.code !== 'ERR_TUTTI_VERSION' || !refusal.message.includes(obstacle.name))
-        throw new Error(`reconfigure has not named ${obstacle.name}, which runs the older release`)
-      this.#refusedChanges++
-    }
-    if (outdated.length === 0) return next
-    if (!this.hasLogs || this.#options.upgrade === false) return undefined
-    const hosts = outdated.map(({ host }) => host)
-    this.#cluster.crash(hosts)
-    this.#cluster.start(hosts, THIS_RELEASE)
-    await sim.runUntil(() => this.#honest.every(({ group }) => group !== undefined), SETTLE_MS)
-    await sim.run(600)
     return next
   }
 
@@ -276,7 +237,7 @@ class ByzantineRun implements ByzantineStage {
       host.isNewcomer = true
       this.#hosts.push(host)
       if (!(name in before)) this.#names++
-      if (this.random.chance(0.6)) this.#cluster.start([host.host], this.#newcomerRelease)
+      if (this.random.chance(0.6)) this.#cluster.start([host.host])
     }
   }
 
@@ -290,7 +251,7 @@ class ByzantineRun implements ByzantineStage {
       this.#restartable = this.#restartable.filter(host => host !== spare)
       this.#cluster.crash([spare.host])
     }
-    if (this.#hasOpenings && random.chance(0.4)) {
+    if (random.chance(0.4)) {
       this.#outages++
       this.sim.faults.strike('the next snapshot of each honest member fails')
       for (const host of this.#honest) host.hasOutage = true
@@ -305,10 +266,7 @@ class ByzantineRun implements ByzantineStage {
     const newcomers = this.#hosts.filter(host => !this.#honest.includes(host) && !sim.auditor.faulty.has(host.name))
     await sim.run(this.random.pick([0, 300, 2_000]))
     sim.heal()
-    this.#cluster.start(
-      newcomers.map(({ host }) => host),
-      this.#newcomerRelease,
-    )
+    this.#cluster.start(newcomers.map(({ host }) => host))
     this.#honest = [...this.#honest.filter(host => host.isIn(list)), ...newcomers]
     const hasChanged = ({ group }: ChainHost): boolean => group?.view.id === this.#changes + 1
     const hasEnded = ({ group, pending }: ChainHost): boolean => group === undefined && pending === 0
@@ -375,7 +333,7 @@ class ByzantineRun implements ByzantineStage {
     await sim.runUntil(() => old.group !== undefined, SETTLE_MS)
     await sim.run(300)
     const next = this.#newHost(old.name, 'plain', `${old.name}.${++this.#overlaps}`)
-    this.#cluster.start([next.host], this.#newcomerRelease)
+    this.#cluster.start([next.host])
     for (let step = 0; step < 3; step++) {
       await sim.run(random.between(0, 700))
       for (const host of [old, next]) host.send()
@@ -451,7 +409,6 @@ class ByzantineRun implements ByzantineStage {
       changesOfMembers: this.#changes,
       changesWithMemberDown: this.#absences,
       changesWithFailedSnapshots: this.#outages,
-      ...(this.#options.release && { refusedChanges: this.#refusedChanges }),
       roundChanges: rounds(changes),
       lockedRoundChanges: rounds(changes.filter(({ lock }) => lock !== null)),
       skipsToCheckpoints: this.#honest.reduce((sum, { group }) => sum + (group?.stats().exclusions ?? 0), 0),

@@ -42,13 +42,7 @@ interface Registration {
 export function callsWorkload(options: CallsOptions = {}): Workload {
   if (options.servers === 2) throw new RangeError('the workload calls needs at least 3 servers, to outvote a wrong one')
   const guarantees = Object.keys(CALL_CHECKERS)
-  return clusterWorkload(options, {
-    name: 'calls',
-    guarantees,
-    needs: ['group.call'],
-    ownOptions: ['tooManyWrong'],
-    Run: CallsRun,
-  })
+  return clusterWorkload(options, { name: 'calls', guarantees, ownOptions: ['tooManyWrong'], Run: CallsRun })
 }
 
 class CallsRun {

@@ -26,8 +26,6 @@ export interface EntriesStage extends RecordingStage<EntriesObservation> {
 
 const REGISTER_CALLS_MAX = 2
 
-export const lacksTransfers = ({ release }: HostProcess): boolean => release.lacks?.has('map.updateMany') === true
-
 /** One process. It uses a map through the public API, and records all that it sees. */
 export class EntryUser extends RecordingApplication<EntriesObservation, EntriesStage> {
   #map: ReplicatedMap<number> | undefined
@@ -39,20 +37,9 @@ export class EntryUser extends RecordingApplication<EntriesObservation, EntriesS
   #heardAs: string | undefined
   #registerCalls = 0
 
-  /** @param isVisitor  the group may refuse it for its release */
-  constructor(process: HostProcess, stage: EntriesStage, isVisitor: boolean) {
+  constructor(process: HostProcess, stage: EntriesStage) {
     super(process, stage)
-    const lacks = { lacksEntries: process.lacks('entries'), lacksTransfers: lacksTransfers(process) }
-    this.note({ type: 'start', host: process.host, lacksGate: process.lacks('storage'), ...lacks })
-    void this.#call({ op: 'other' }, async () => {
-      const group = await process.join(stage.options).catch((error: TuttiError) => {
-        if (!isVisitor || error.code !== 'ERR_TUTTI_VERSION') throw error
-        this.note({ type: 'refused', ...lacks, hasLog: stage.options.log !== undefined })
-        process.kill({}, `could not join: ${error.message}`)
-      })
-      // A member that lacks lifetimes cannot open a map that has had them.
-      if (group !== undefined) await this.#onJoined(group, !(isVisitor && lacks.lacksEntries))
-    })
+    void this.#call({ op: 'other' }, async () => this.#onJoined(await process.join(stage.options)))
   }
 
   get isReady(): boolean {
@@ -138,38 +125,35 @@ export class EntryUser extends RecordingApplication<EntriesObservation, EntriesS
   }
 
   /** Records this member's copy while the group is calm. */
-  calm(isMixed: boolean): void {
+  calm(): void {
     if (this.#map === undefined) return
     this.#currentIn = this.process.group!.signal
-    this.note({ type: 'calm', copy: this.copy, isMixed })
+    this.note({ type: 'calm', copy: this.copy })
   }
 
   get copy(): MapContents {
     return Object.fromEntries(this.#map ?? [])
   }
 
-  async #onJoined(group: Group, opens: boolean): Promise<void> {
+  async #onJoined(group: Group): Promise<void> {
     group.on('error', error => this.onFailed(error))
-    group.on('view', async ({ members }, { stayed }) => {
+    group.on('view', async ({ members }) => {
       const view = viewOf(group, members)
       this.#heardAs = view.self
       this.note(view)
       // The map follows in the same turn, which may bring a further view.
       await Promise.resolve()
       const isCurrent = this.#currentIn === group.signal && !group.signal.aborted && members === group.view.members
-      const isOldSurvivor = stayed.length === 0 && this.process.lacks('minorities')
-      if (isCurrent && !isOldSurvivor) this.note({ ...view, copy: this.copy })
+      if (isCurrent) this.note({ ...view, copy: this.copy })
     })
-    if (!opens) return
     const map = await this.process.release.ReplicatedMap.open<number>(group, 'entries')
     this.#map = map
     map.on('change', key => key.startsWith(ACCOUNT) && this.audit('map'))
     map.on('discarded', () => this.note({ type: 'note', text: 'discards its copy' }))
-    if (!this.process.lacks('entries'))
-      this.#watch(group, map).catch(({ code, message }: TuttiError) => {
-        // A member that stops by itself emits the cause as `error`.
-        if (code !== 'ERR_TUTTI_LEFT') this.note({ type: 'error', message })
-      })
+    this.#watch(group, map).catch(({ code, message }: TuttiError) => {
+      // A member that stops by itself emits the cause as `error`.
+      if (code !== 'ERR_TUTTI_LEFT') this.note({ type: 'error', message })
+    })
   }
 
   async #watch(group: Group, map: ReplicatedMap<number>): Promise<void> {

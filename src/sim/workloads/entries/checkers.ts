@@ -6,7 +6,6 @@ import {
   COUNTER,
   type EntriesHistory,
   type EntriesRecord,
-  type Lacks,
   PRIVATE,
   REGISTER,
   sumOfBalances,
@@ -17,9 +16,7 @@ import { firstNonLinearizable, type RegisterCall } from './linearizability.js'
 const LATE_MS_MAX = 1_500
 /** Less than any two turns of members are apart. */
 const INSTANT_MS = 1e-6
-/** How long a delivered write may take to reach the disks. */
-const UNSYNCED_MS_MAX = 1_000
-const EXPECTED_CODES = ['ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN', 'ERR_TUTTI_LEFT', 'ERR_TUTTI_UNSUPPORTED']
+const EXPECTED_CODES = ['ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN', 'ERR_TUTTI_LEFT']
 
 type Operation = EntriesRecord<'call'> & { returned?: EntriesRecord<'return'>; rejected?: EntriesRecord<'reject'> }
 
@@ -44,8 +41,7 @@ const writeOf = ({ calls }: Run, key: string, value: number | undefined): Operat
 const isBefore = (earlier: EntriesRecord | undefined, later: EntriesRecord): boolean =>
   earlier !== undefined && earlier.atMs < later.atMs
 
-const isRefused = ({ rejected }: Operation): boolean =>
-  rejected?.code === 'ERR_TUTTI_EXCLUDED' || rejected?.code === 'ERR_TUTTI_UNSUPPORTED'
+const isRefused = ({ rejected }: Operation): boolean => rejected?.code === 'ERR_TUTTI_EXCLUDED'
 
 /** The writes of private keys that were confirmed before `entry`. */
 const confirmedBefore = (run: Run, entry: EntriesRecord): Operation[] =>
@@ -117,7 +113,7 @@ function* goesWithOwner(run: Run): Generator<Finding> {
 /** In a calm group, a process has the ephemeral entries that only it writes. */
 function* returnsWithOwner(run: Run): Generator<Finding> {
   for (const calm of run.history.all('calm'))
-    for (const { key, call, ephemeral, process } of calm.isMixed ? [] : confirmedBefore(run, calm))
+    for (const { key, call, ephemeral, process } of confirmedBefore(run, calm))
       if (ephemeral && process === calm.process && !(calm.copy[key!] >= call))
         yield found(calm, `lacks its own entry ${key}`)
 }
@@ -201,7 +197,7 @@ function registerCallsOf(run: Run, { op, call, atMs, returned }: Operation): Reg
     return returned?.result === false
       ? [{ ...period, accepts: value => value !== undefined }]
       : [{ ...period, accepts: value => value === undefined, writes: { value: call } }]
-  if (returned === undefined || mayHaveReadOrphan(run, returned)) return []
+  if (returned === undefined) return []
   // A holder also sees what earlier holders wrote while it was waiting for the lock.
   const held = run.history.all('held')
   const token = held.find(each => each.call === call)?.token ?? -1n
@@ -212,23 +208,8 @@ function registerCallsOf(run: Run, { op, call, atMs, returned }: Operation): Reg
   return [{ ...period, fromMs, accepts: value => value === returned.result }]
 }
 
-/** Before 0.5: whether a read has seen a write that was never confirmed, just before several processes ended. */
-function mayHaveReadOrphan({ history, calls }: Run, read: EntriesRecord<'return'>): boolean {
-  const hasEnded = (process: string): boolean =>
-    history.all('stop', process).some(({ atMs }) => atMs < read.atMs - UNSYNCED_MS_MAX)
-  if (!history.all('start').some(start => start.lacksGate && isBefore(start, read) && !hasEnded(start.process)))
-    return false
-  const isSource = ({ op, key, call }: Operation): boolean =>
-    key === REGISTER && (op === 'delete' ? read.result === undefined : read.result === call)
-  const stops = history.all('stop').filter(({ atMs }) => atMs >= read.atMs && atMs <= read.atMs + UNSYNCED_MS_MAX)
-  return (
-    stops.length > 1 && [...calls.values()].some(write => isSource(write) && !write.returned && isBefore(write, read))
-  )
-}
-
 /** Each event continues the watcher's own copy, which equals the map in a calm group. */
 function* watch({ history }: Run): Generator<Finding> {
-  const old = new Set(history.all('start').flatMap(({ process, lacksEntries }) => (lacksEntries ? process : [])))
   const copies = new Map<string, Record<string, number>>()
   for (const entry of history.entries) {
     const copy = copies.get(entry.process) ?? {}
@@ -237,34 +218,8 @@ function* watch({ history }: Run): Generator<Finding> {
       if (copy[entry.key] !== entry.previous) yield found(entry, `has missed a change of ${entry.key}`)
       if (entry.value === undefined) delete copy[entry.key]
       else copy[entry.key] = entry.value
-    } else if (entry.type === 'calm' && !old.has(entry.process) && !isDeepStrictEqual(copy, entry.copy))
+    } else if (entry.type === 'calm' && !isDeepStrictEqual(copy, entry.copy))
       yield found(entry, 'has a watcher whose copy differs from the map')
-  }
-}
-
-/** Whether a release cannot apply the change of that call. */
-const isBeyond = ({ lacksEntries, lacksTransfers = false }: Lacks, { op, ttl, ephemeral }: Operation): boolean =>
-  op === 'transfer'
-    ? lacksTransfers
-    : lacksEntries && (op === 'increment' || op === 'delete-if' || ttl !== undefined || ephemeral === true)
-
-/**
- * A refused call names members whose release lacks it, and no others. A joiner is refused only by logs with changes
- * that its release would skip.
- */
-function* refusal({ history, calls }: Run): Generator<Finding> {
-  const sent = [...calls.values()].filter(({ rejected }) => rejected?.code !== 'ERR_TUTTI_UNSUPPORTED')
-  for (const entry of history.all('refused')) {
-    const wouldSkip = sent.some(call => isBeyond(entry, call) && isBefore(call, entry))
-    if (!(entry.hasLog && wouldSkip)) yield found(entry, 'could not join, although it would skip no change')
-  }
-  const starts = history.all('start')
-  for (const entry of history.all('reject')) {
-    const old = new Set(starts.filter(start => isBeyond(start, calls.get(entry.call)!)).map(({ host }) => host))
-    const names = /upgrade (.*)/.exec(entry.message)?.[1].split(', ') ?? ['']
-    const isRight = names.every(name => old.has(name) || (old.size > 0 && name.includes('tutti 0.1')))
-    if (entry.code === 'ERR_TUTTI_UNSUPPORTED' && !isRight)
-      yield found(entry, `names no older member: ${entry.message}`)
   }
 }
 
@@ -288,7 +243,6 @@ export const ENTRY_CHECKERS: WorkloadCheckers<Run> = {
   sync,
   linearizable,
   watch,
-  refusal,
   'no-errors': noErrors,
 }
 

@@ -25,21 +25,12 @@ export interface EntriesCall {
   readonly expected?: number
 }
 
-/** What the release of a process cannot do. */
-export interface Lacks {
-  readonly lacksEntries: boolean
-  readonly lacksTransfers?: boolean
-}
-
 export type EntriesObservation =
   | ProcessObservation
-  | ({ readonly type: 'start'; readonly host: string; readonly lacksGate?: boolean } & Lacks)
   /** The holder of the lock has made that read, or has had that write confirmed while its lease was valid. */
   | { readonly type: 'held'; readonly call: number; readonly token: bigint }
   /** The sum of the balances in the map, or in the copy that a watcher keeps. */
   | { readonly type: 'audit'; readonly of: 'map' | 'watcher'; readonly sum: number }
-  /** `join` has rejected with ERR_TUTTI_VERSION. */
-  | ({ readonly type: 'refused'; readonly hasLog: boolean } & Lacks)
   /** `members` are incarnations. `copy` is the map at that view, if it is certain to be current. */
   | {
       readonly type: 'view'
@@ -62,11 +53,8 @@ export type EntriesObservation =
       readonly previous: number | undefined
       readonly cause: WatchCause
     }
-  /**
-   * The group is calm. All members record this at the same time. `isMixed` says whether one of them runs a release
-   * without ephemeral entries.
-   */
-  | { readonly type: 'calm'; readonly copy: MapContents; readonly isMixed: boolean }
+  /** The group is calm. All members record this at the same time. */
+  | { readonly type: 'calm'; readonly copy: MapContents }
 
 export type EntriesRecord<Type extends EntriesObservation['type'] = EntriesObservation['type']> = Recorded<
   EntriesObservation,

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util'
-import { lacks } from '../../abilities.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { FaultInjector, MAJORITY_FAULTS } from '../../cluster/faults.js'
 import { WorkloadHistory } from '../../cluster/history.js'
@@ -8,15 +7,13 @@ import { tally } from '../../cluster/timeline.js'
 import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom, shuffled } from '../../random.js'
 import type { Verdict, Workload } from '../../workload.js'
-import { type EntriesStage, EntryUser, lacksTransfers } from './application.js'
+import { type EntriesStage, EntryUser } from './application.js'
 import { checkEntries, ENTRY_CHECKERS } from './checkers.js'
 import type { EntriesObservation, EntriesRecord } from './history.js'
 import { REGISTER, REGISTER_OPS, type RegisterOp } from './history.js'
 
 /** The host that joins for a while. */
 const VISITOR = 'z'
-/** Beside an older member, ephemeral entries try to return once a second. */
-const RETURN_MS = 1_100
 const ACCOUNTS = 4
 
 /**
@@ -25,7 +22,7 @@ const ACCOUNTS = 4
  */
 export function entriesWorkload(options: ClusterOptions = {}): Workload {
   const guarantees = Object.keys(ENTRY_CHECKERS)
-  return clusterWorkload(options, { name: 'entries', guarantees, needs: ['quorumMin'], Run: EntriesRun })
+  return clusterWorkload(options, { name: 'entries', guarantees, Run: EntriesRun })
 }
 
 class EntriesRun {
@@ -33,8 +30,6 @@ class EntriesRun {
   readonly #cluster: SimCluster<EntryUser>
   readonly #history: EntriesRecord[] = []
   readonly #hasLogs: boolean
-  /** The hosts that could not return after a transfer in their absence, because they would skip it in the log. */
-  readonly #awaitedUpgrades = new Set<string>()
   readonly #faults: FaultInjector<'visit' | 'stale copy'>
 
   constructor(seed: number, options: ClusterOptions) {
@@ -56,13 +51,7 @@ class EntriesRun {
       network: { latencyMs: random.chance(0.3) ? [2, 10] : [0.05, 0.5] },
       // An entry that is read from the log expires by the time of day.
       sharesClock: true,
-      upgradesByHand: lacks(options.release, 'entries'),
-      run: process => {
-        if (this.#hasLogs && lacksTransfers(process) && process.host !== VISITOR)
-          this.#awaitedUpgrades.add(process.host)
-        else this.#awaitedUpgrades.delete(process.host)
-        return new EntryUser(process, stage, process.host === VISITOR)
-      },
+      run: process => new EntryUser(process, stage),
     })
     this.#faults = new FaultInjector(this.#cluster, random, {
       durationsMs: [300, 1_200, 2_500, 4_000],
@@ -84,10 +73,8 @@ class EntriesRun {
   play(): Promise<Verdict> {
     return this.#cluster.verdict(this.#schedule(), () => {
       const history = new WorkloadHistory<EntriesObservation>(this.#history)
-      const refusals = history.all('reject').filter(({ code }) => code === 'ERR_TUTTI_UNSUPPORTED')
       const causes = history.all('event').map(({ cause }) => cause)
       const figures = {
-        'calls refused beside an older release': refusals.length,
         'calls on the register': history.all('call').filter(({ key }) => key === REGISTER).length,
         'sums of balances read': history.all('audit').length,
         ...tally('event', ['write', 'expired', 'left', 'sync'], causes),
@@ -98,12 +85,7 @@ class EntriesRun {
 
   async #schedule(): Promise<void> {
     const [random, cluster] = [this.#random, this.#cluster]
-    const { release, upgrade = true } = cluster.options
     await this.#calm()
-    for (const host of lacks(release, 'entries') && upgrade ? cluster.shuffled(random) : []) {
-      await this.#faults.upgrade(host)
-      await this.#calm()
-    }
     await this.#work(100)
     for (let rounds = random.pick([1, 1, 2]); rounds > 0; rounds--) {
       cluster.congest()
@@ -122,14 +104,12 @@ class EntriesRun {
     cluster.start([VISITOR], cluster.options.release)
     const visitor = cluster.process(VISITOR)!
     await this.#work(this.#random.pick([5, 300]))
-    await cluster.sim.runUntil(() => visitor.group !== undefined || !visitor.isRunning)
-    if (!visitor.isRunning) return cluster.remove(VISITOR)
+    await cluster.sim.runUntil(() => visitor.group !== undefined)
     await this.#calm()
     if (this.#random.chance(0.5)) await this.#faults.inflict('pause', host)
     await this.#calm()
     await this.#faults.stop([VISITOR])
     cluster.remove(VISITOR)
-    if (lacks(cluster.options.release, 'entries')) await this.#work(RETURN_MS)
   }
 
   /** One member lags or is cut off. Each of its calls follows a write that another member has just had confirmed. */
@@ -164,8 +144,7 @@ class EntriesRun {
   #act(user: EntryUser, key: string): void {
     const random = this.#random
     const ttl = random.pick([5, 100, 1_500, 3_000])
-    if (user.process.lacks('entries')) return user.setOwn(false)
-    if (!lacksTransfers(user.process) && this.#awaitedUpgrades.size === 0 && random.chance(0.4)) {
+    if (random.chance(0.4)) {
       const from = random.below(ACCOUNTS)
       user.transfer(from, (from + 1 + random.below(ACCOUNTS - 1)) % ACCOUNTS, 1 + random.below(3))
     }
@@ -185,9 +164,7 @@ class EntriesRun {
   }
 
   #useRegister(user: EntryUser, op: RegisterOp): void {
-    if (!user.isReady || user.process.lacks('entries')) return
-    // The `add` of 0.3 answers false from a stale copy, which only the negative control should show.
-    if (op !== 'add' || !user.process.isOld || this.#cluster.isHeldToDrills) user.useRegister(op)
+    if (user.isReady) user.useRegister(op)
   }
 
   /** Waits until the hosts are in one view and have no calls, and records their copies. */
@@ -200,8 +177,7 @@ class EntriesRun {
     }
     // An expiry may still be in flight.
     for (let ms = 0; ms < 2_000 && !isEqual(); ms += 10) await cluster.sim.run(10)
-    const isMixed = cluster.processes.some(process => process.lacks('entries'))
-    for (const user of cluster.applications) user.calm(isMixed)
+    for (const user of cluster.applications) user.calm()
   }
 
   #record(process: string, observation: EntriesObservation): void {

@@ -11,7 +11,7 @@ import type { LedgerChange, LedgerState } from './ledger.js'
 /** What the applications of one run share. */
 export interface MachinesStage extends RecordingStage<MachinesObservation> {
   readonly options: JoinOptions
-  machineOf(process: HostProcess): StateMachine<LedgerState, LedgerChange, number>
+  drawMachine(): StateMachine<LedgerState, LedgerChange, number>
 }
 
 /** One process. It posts to a ledger through the public API, and records the results. */
@@ -38,7 +38,7 @@ export class LedgerUser extends RecordingApplication<MachinesObservation, Machin
       this.note({ type: 'reject', code: error.code ?? error.message, isLeaving, ...call })
     }
     this.note({ type: 'call', ...call })
-    const sent = this.#ledger!.send({ id, isFull: kind !== 'plain' }, kind === 'id' ? { id } : {})
+    const sent = this.#ledger!.send({ id }, kind === 'id' ? { id } : {})
     void this.track(sent.then(result => this.note({ type: 'return', result, ...call }), rejected))
   }
 
@@ -48,7 +48,7 @@ export class LedgerUser extends RecordingApplication<MachinesObservation, Machin
     group.on('view', ({ id, members }) =>
       this.note({ type: 'note', text: `view ${id}: ${members.map(each => each.name)}` }),
     )
-    this.#ledger = await group.replicate('ledger', this.stage.machineOf(this.process))
+    this.#ledger = await group.replicate('ledger', this.stage.drawMachine())
     this.#ledger.on('discarded', () => this.note({ type: 'discarded', hasLog: this.stage.options.log !== undefined }))
   }
 }

@@ -42,7 +42,7 @@ function* exactlyOnce(run: MachinesHistory): Iterable<Finding> {
 /** Every repetition has the place of the one application, and so the same result. */
 function* sameResult(run: MachinesHistory): Iterable<Finding> {
   for (const call of confirmed(run)) {
-    const places = call.kind === 'plain' ? [undefined] : copiesAfter(run, call).map(({ ids }) => ids.indexOf(call.id))
+    const places = copiesAfter(run, call).map(({ ids }) => ids.indexOf(call.id))
     const wrong = places.filter(place => place !== -1 && place !== call.result)
     if (wrong.length > 0)
       yield {
@@ -59,8 +59,8 @@ function hasLostCopy(history: MachinesHistory['history'], { process, id, atMs }:
   return history.all('discarded', process).some(loss => !loss.hasLog && loss.atMs >= beginMs && loss.atMs <= atMs)
 }
 
-/** A call with an id rejects only if its member leaves, its result may be gone, or an older release runs. */
-function* noErrors({ history, lossyEras, forgets, upgradedAtMs }: MachinesHistory): Iterable<Finding> {
+/** A call with an id rejects only if its member leaves, or if its result may be gone. */
+function* noErrors({ history, lossyEras, forgets }: MachinesHistory): Iterable<Finding> {
   for (const error of history.all('error'))
     yield { process: error.process, atMs: error.atMs, what: `${error.message} ${at(error)}` }
   for (const call of history.all('reject')) {
@@ -72,7 +72,6 @@ function* noErrors({ history, lossyEras, forgets, upgradedAtMs }: MachinesHistor
       ERR_TUTTI_EXCLUDED: kind !== 'id' || isLeaving,
       ERR_TUTTI_FATE_UNKNOWN:
         kind !== 'id' || isLeaving || forgets || lossyEras.has(call.era) || hasLostCopy(history, call),
-      ERR_TUTTI_UNSUPPORTED: kind === 'id' && call.atMs <= upgradedAtMs,
     }
     if (!allowed[code]) yield { process: call.process, atMs: call.atMs, what: `got ${code} for ${call.id} ${at(call)}` }
   }

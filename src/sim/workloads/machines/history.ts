@@ -1,7 +1,7 @@
 import type { ProcessObservation, Recorded, WorkloadHistory } from '../../cluster/history.js'
 
-/** `plain` has neither an id nor a result, and `reply` only a result. */
-export type SendKind = 'plain' | 'reply' | 'id'
+/** `reply` has a result, but no id. */
+export type SendKind = 'reply' | 'id'
 
 export interface LedgerCall {
   readonly kind: SendKind
@@ -31,6 +31,4 @@ export interface MachinesHistory {
   readonly lossyEras: ReadonlySet<number>
   /** Whether `resultsMax` is so low that results are forgotten. */
   readonly forgets: boolean
-  /** Until then, an older release ran. */
-  readonly upgradedAtMs: number
 }

@@ -15,17 +15,14 @@ export interface LedgerState {
 
 export interface LedgerChange {
   readonly id: string
-  /** False while an older release runs, which has neither `reply` nor snapshots with shared references. */
-  readonly isFull: boolean
 }
 
 /** The result of a change is its place in the ledger. */
 export const ledgerMachine = (salt: number): StateMachine<LedgerState, LedgerChange, number> => ({
   initial: () => ({ salt, postings: [] }),
-  apply(ledger, { id, isFull }, { reply }) {
+  apply(ledger, { id }, { reply }) {
     const posting = { id, followers: 0 }
     const place = ledger.postings.push(posting) - 1
-    if (!isFull) return
     if (ledger.last !== undefined) ledger.last.followers++
     ledger.last = posting
     reply(place)

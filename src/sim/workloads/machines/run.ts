@@ -1,4 +1,3 @@
-import { lacks } from '../../abilities.js'
 import { judge } from '../../cluster/checker.js'
 import { type OwnVerdict, SimCluster } from '../../cluster/cluster.js'
 import { FaultInjector, MAJORITY_FAULTS } from '../../cluster/faults.js'
@@ -15,7 +14,7 @@ import { ledgerMachine } from './ledger.js'
 /** A workload in which members change a custom state, and repeat each other's ids, while hosts and the network fail. */
 export function machinesWorkload(options: ClusterOptions = {}): Workload {
   const guarantees = ['deterministic-apply', 'faithful-snapshot', ...Object.keys(MACHINE_CHECKERS)]
-  return clusterWorkload(options, { name: 'machines', guarantees, needs: ['quorumMin'], Run: MachinesRun })
+  return clusterWorkload(options, { name: 'machines', guarantees, Run: MachinesRun })
 }
 
 class MachinesRun {
@@ -30,23 +29,20 @@ class MachinesRun {
   #ids: string[] = []
   #era = 0
   #calls = 0
-  #upgradedAtMs: number
 
   constructor(seed: number, options: ClusterOptions) {
     const random = new SeededRandom(seed).fork().fork()
     const hosts = namesOf(sizeOf(options, random, [3, 3, 3, 4]))
     const majority = majorityOf(Math.min(hosts.length, options.votersMax ?? hosts.length))
-    const isMixed = lacks(options.release, 'results')
     this.#random = random
     this.#hasLogs = options.logs ?? random.chance(0.5)
     this.#forgets = random.chance(0.25)
-    this.#upgradedAtMs = isMixed ? Infinity : 0
     const log = { dir: 'log', checkpointBytes: random.pick([undefined, 4_096]) }
     const stage: MachinesStage = {
       options: { expect: majorityOf(hosts.length), quorumMin: majority, ...(this.#hasLogs && { log }) },
-      machineOf: process => ({
-        ...ledgerMachine(isMixed ? 0 : random.below(1e6)),
-        ...(this.#forgets && !process.lacks('results') && { resultsMax: random.pick([2, 5]) }),
+      drawMachine: () => ({
+        ...ledgerMachine(random.below(1e6)),
+        ...(this.#forgets && { resultsMax: random.pick([2, 5]) }),
       }),
       record: (process, observation) => this.#record(process, observation),
     }
@@ -54,7 +50,6 @@ class MachinesRun {
       group: 'app',
       hosts,
       network: { latencyMs: random.chance(0.3) ? [2, 10] : [0.05, 0.5] },
-      upgradesByHand: isMixed,
       run: process => new LedgerUser(process, stage),
     })
     this.#faults = new FaultInjector(this.#cluster, random, {
@@ -69,15 +64,13 @@ class MachinesRun {
 
   #judge(): OwnVerdict {
     const history = new WorkloadHistory<MachinesObservation>([...this.#history])
-    const run = { history, lossyEras: this.#lossyEras, forgets: this.#forgets, upgradedAtMs: this.#upgradedAtMs }
+    const run = { history, lossyEras: this.#lossyEras, forgets: this.#forgets }
     const confirmed = history.all('return').filter(({ kind }) => kind === 'id')
-    const rejected = (code: string): number =>
-      history.all('reject').filter(each => each.kind === 'id' && each.code === code).length
+    const unknown = history.all('reject').filter(({ kind, code }) => kind === 'id' && code === 'ERR_TUTTI_FATE_UNKNOWN')
     const figures = {
       'confirmed calls with an id': confirmed.length,
       'of them repetitions': confirmed.length - new Set(confirmed.map(({ id }) => id)).size,
-      'calls with an id and an unknown fate': rejected('ERR_TUTTI_FATE_UNKNOWN'),
-      'calls refused beside an older release': rejected('ERR_TUTTI_UNSUPPORTED'),
+      'calls with an id and an unknown fate': unknown.length,
     }
     return { ...judge(MACHINE_CHECKERS, run), figures }
   }
@@ -85,7 +78,6 @@ class MachinesRun {
   async #schedule(): Promise<void> {
     const [random, cluster, faults] = [this.#random, this.#cluster, this.#faults]
     await this.#calm()
-    if (this.#upgradedAtMs > 0 && cluster.options.upgrade !== false) await this.#upgrade()
     await this.#work(100)
     for (let rounds = random.pick([1, 2]); rounds > 0; rounds--) {
       const fault = faults.draw()
@@ -104,15 +96,6 @@ class MachinesRun {
     await this.#calm()
   }
 
-  async #upgrade(): Promise<void> {
-    const cluster = this.#cluster
-    for (const host of cluster.shuffled(this.#random)) {
-      await this.#faults.upgrade(host)
-      await this.#calm()
-    }
-    this.#upgradedAtMs = cluster.sim.nowMs
-  }
-
   #beginEra(): number {
     this.#ids = []
     return ++this.#era
@@ -126,8 +109,7 @@ class MachinesRun {
 
   #send(user: LedgerUser): void {
     const random = this.#random
-    const withoutId = this.#upgradedAtMs === Infinity ? 'plain' : 'reply'
-    const kind: SendKind = user.process.lacks('results') || random.chance(0.25) ? withoutId : 'id'
+    const kind: SendKind = random.chance(0.25) ? 'reply' : 'id'
     const isRepetition = kind === 'id' && this.#ids.length > 0 && random.chance(0.4)
     const id = isRepetition ? random.pick(this.#ids.slice(random.pick([0, -3]))) : `change ${++this.#calls}`
     // An application that repeats a forgotten id has its change applied again.

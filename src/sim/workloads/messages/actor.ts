@@ -4,7 +4,6 @@ import type { TuttiError } from '../../../base/errors.js'
 import type { View, ViewChange } from '../../../base/types.js'
 import type { Group } from '../../../group/group.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
-import { lacks } from '../../abilities.js'
 import type { SimCluster } from '../../cluster/cluster.js'
 import { majorityOf } from '../../cluster/options.js'
 import type { Application, HostProcess } from '../../cluster/process.js'
@@ -201,8 +200,8 @@ export class Actor implements Application {
 
   /** Whether the others would have to wait for its log forever. Without seats, a lone member is the whole quorum. */
   #hasOnlyCurrentLog({ view }: Group): boolean {
-    const { logs, servers, release } = this.#cluster.options
-    return logs === true && (servers === undefined || lacks(release, 'recovery')) && view.members.length === 1
+    const { logs, servers } = this.#cluster.options
+    return logs === true && servers === undefined && view.members.length === 1
   }
 
   #watch(group: Group): void {

@@ -1,5 +1,4 @@
 import type { TuttiError } from '../../../base/errors.js'
-import { lacks } from '../../abilities.js'
 import type { Violation } from '../../checkers/index.js'
 import { unblocking } from '../../checkers/unblocking.js'
 import type { SimCluster } from '../../cluster/cluster.js'
@@ -45,8 +44,6 @@ export class SimOperator {
    */
   get #mustWait(): boolean {
     const { options, processes } = this.#cluster
-    // A member that lacks the rules of recovery switches them off in its view.
-    if (lacks(options.release, 'recovery')) return true
     // A schedule keeps a majority of the servers.
     if (options.servers !== undefined) return false
     const gone = this.#actors

@@ -49,12 +49,11 @@ export class OutageApplication extends RecordingApplication<OutageObservation, O
   /** @param dir  the directory of its log, if it keeps one */
   constructor(process: HostProcess, role: HostRole, dir: string | undefined, stage: OutageStage) {
     super(process, stage)
-    const { host, id, isOld } = process
+    const { host, id } = process
     this.role = role
     this.name = stage.plan.hasNewNames ? id.replace('#', '-') : host
     this.#dir = dir
-    const lacksRecovery = process.lacks('recovery')
-    this.note({ type: 'start', host, name: this.name, role, disk: dir && `${host}/${dir}`, isOld, lacksRecovery })
+    this.note({ type: 'start', host, name: this.name, role, disk: dir && `${host}/${dir}` })
     subscribe(VIEWS, this.#onInstalled)
     void this.#run()
   }

@@ -1,4 +1,3 @@
-import { lacks } from '../../abilities.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { noteDiskState } from '../../cluster/faults.js'
 import { type ClusterOptions, majorityOf, namesOf } from '../../cluster/options.js'
@@ -79,11 +78,8 @@ export class Deployment {
 
   /** Whether one more empty log is safe. Enough of them found a second history, which the rules cannot prevent. */
   get takesBlankDisk(): boolean {
-    const { hasLogs, hasClient, size, servers } = this.plan
-    const lacksRecovery = lacks(this.cluster.options.release, 'recovery')
-    // A lone server of 0.2 admits a client, whose messages then begin that history.
-    if (hasLogs && hasClient && lacksRecovery) return false
-    const founders = size === 'servers' && !lacksRecovery ? servers : majorityOf(servers)
+    const { hasLogs, size, servers } = this.plan
+    const founders = size === 'servers' ? servers : majorityOf(servers)
     return !hasLogs || this.voters.filter(({ isBlank }) => isBlank).length + 1 < founders
   }
 

@@ -8,8 +8,6 @@ export interface OutageScope {
   /** How the members state it: with `servers`, with `expect` and `quorumMin` of a majority, or not at all. */
   readonly size: 'servers' | 'quorumMin' | 'none'
   readonly hasLogs: boolean
-  /** Members that lack the rules of recovery take part in a rolling upgrade, so views may lack seats. */
-  readonly isMixed: boolean
 }
 
 /** A client and a joiner have `voter: false`. A joiner comes only to show that the group admits it. */
@@ -31,15 +29,7 @@ export interface StoredView {
 /** What a process does and sees. Writes and messages are identified by the number of their call. */
 export type OutageObservation =
   | ProcessObservation
-  | {
-      type: 'start'
-      host: string
-      name: string
-      role: HostRole
-      disk?: string | undefined
-      isOld: boolean
-      lacksRecovery: boolean
-    }
+  | { type: 'start'; host: string; name: string; role: HostRole; disk?: string | undefined }
   | { type: 'view'; lineage: string; id: number; voters: readonly string[]; others: readonly string[] }
   | { type: 'excluded' }
   /** Where the process listens: noted when it starts, and at the end of the network faults in which it has moved. */

@@ -52,9 +52,9 @@ export class DiskLedger {
    * view in which all servers voted.
    */
   seatsOf(view: StoredView): VotingDisks | undefined {
-    const { size, servers, isMixed } = this.#history.scope
+    const { size, servers } = this.#history.scope
     if (view.seats !== undefined) return view.seats.map(seat => this.#disks.get(seat))
-    if (size !== 'servers' || isMixed) return undefined
+    if (size !== 'servers') return undefined
     const full = this.#installed.findLast(
       each => compareStored(each, view) <= 0 && this.votersOf(each).length >= servers,
     )

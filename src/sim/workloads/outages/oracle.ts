@@ -34,11 +34,11 @@ export function rule(history: OutageHistory): Ruling {
 type Processes = readonly OutageRecord<'start'>[]
 
 function ruleWithLogs(history: OutageHistory, voters: Processes, healthy: Processes): Ruling {
-  const { servers, size, isMixed } = history.scope
+  const { servers, size } = history.scope
   const ledger = new DiskLedger(history)
   if (ledger.newest === undefined) {
     if (healthy.length >= servers) return ruling('continue', 'all servers are there for the first founding')
-    return size === 'servers' && !isMixed && voters.length < servers
+    return size === 'servers' && voters.length < servers
       ? ruling('wait', 'the first founding needs all servers')
       : ruling('open', 'the group has not been founded')
   }
@@ -58,8 +58,6 @@ function ruleWithLogs(history: OutageHistory, voters: Processes, healthy: Proces
   const everyDisk = new Set(history.all('start').flatMap(({ disk }) => disk ?? []))
   if (!ledger.viewsKnownTo(everyDisk).some(mayDecide)) return ruling('wait', `${votesOf} is missing`)
   if (healthy.length < history.quorumMin) return ruling('open', 'too few disks work')
-  if (healthy.length < voters.length && isMixed && history.running().some(({ lacksRecovery }) => lacksRecovery))
-    return ruling('open', 'an older member waits for a bad disk')
   return ledger.viewsKnownTo(working).every(canDecide)
     ? ruling('continue', `${votesOf} is there`)
     : ruling('open', 'a change of the voters is open, or their disks are bad')
@@ -88,8 +86,6 @@ function ruleWithoutLogs(history: OutageHistory, voters: Processes): Ruling {
   const former = related.flatMap(view => votersOf(history, view))
   if (!newest.some(holds) && former.some(start => isSilent(history, start)))
     return ruling('open', 'the host of a former holder of the map is silent')
-  if (history.scope.isMixed && [...history.running(), ...missing].some(({ lacksRecovery }) => lacksRecovery))
-    return ruling('open', 'older members need a living quorum')
   // The newest survivor counts by its own view. It cannot know the views that the dead have installed without it.
   const known = newestOf(views)
   const needed =

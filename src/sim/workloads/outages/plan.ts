@@ -1,12 +1,11 @@
 import type { LogOptions } from '../../../runtime/join-options.js'
-import { lacks } from '../../abilities.js'
 import type { ClusterOptions } from '../../cluster/options.js'
 import type { SeededRandom } from '../../random.js'
 import type { OutageScope } from './history.js'
 
 /** The deployment of one run. */
 export interface OutagePlan extends OutageScope {
-  /** Hosts move from an older release to the current one. */
+  /** Hosts move from the previous release to the current one. */
   readonly hasUpgrade: boolean
   /** The last of the servers is a witness. */
   readonly hasWitness: boolean
@@ -38,7 +37,6 @@ export function planOf(random: SeededRandom, options: ClusterOptions): OutagePla
     servers,
     size,
     hasLogs,
-    isMixed: lacks(release, 'recovery') && upgrade,
     hasUpgrade: release !== undefined && upgrade,
     hasWitness: servers > 2 && random.chance(0.25),
     isServed: false,
@@ -56,6 +54,6 @@ export function planOf(random: SeededRandom, options: ClusterOptions): OutagePla
     outages: random.pick([2, 3, 4]),
     failureTimeoutMs: hasLogs && size === 'servers' && random.chance(0.3) ? 2_500 : undefined,
   }
-  const mayBeServed = plan.hasWitness && hasLogs && size === 'servers' && release === undefined
+  const mayBeServed = plan.hasWitness && hasLogs && size === 'servers'
   return mayBeServed && random.chance(0.5) ? { ...plan, isServed: true, hasClient: true } : plan
 }

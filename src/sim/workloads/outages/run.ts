@@ -3,7 +3,6 @@ import type { ClusterOptions } from '../../cluster/options.js'
 import { tally } from '../../cluster/timeline.js'
 import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom } from '../../random.js'
-import { THIS_RELEASE } from '../../release.js'
 import type { Verdict, Workload } from '../../workload.js'
 import type { OutageApplication } from './application.js'
 import { checkOutages, OUTAGE_CHECKERS } from './checkers/index.js'
@@ -26,13 +25,7 @@ const SETTLED_MS = 300
  */
 export function outagesWorkload(options: ClusterOptions = {}): Workload {
   const guarantees = Object.keys(OUTAGE_CHECKERS)
-  return clusterWorkload(options, {
-    name: 'outages',
-    guarantees,
-    needs: ['quorumMin'],
-    hasDrills: false,
-    Run: OutagesRun,
-  })
+  return clusterWorkload(options, { name: 'outages', guarantees, hasDrills: false, Run: OutagesRun })
 }
 
 class OutagesRun {
@@ -95,12 +88,12 @@ class OutagesRun {
   /** Watches the group after the faults have ended, and asks it to admit a joiner. Returns whether it continues. */
   async #observe(): Promise<boolean> {
     const site = this.#site
-    const { cluster, plan } = site
+    const { cluster } = site
     site.supervise(0)
     site.note({ type: 'calm' })
     // It has no vote, so it cannot help the group.
     const joiner = site.add('joiner')
-    site.start(joiner, plan.isMixed ? THIS_RELEASE : undefined)
+    site.start(joiner)
     const isDone = ({ duties }: OutageApplication) =>
       duties.every(op => cluster.applications.some(each => each.duties.includes(op) && each.proof?.has(op)))
     const users = () => cluster.applications.filter(({ role }) => role !== 'witness')
@@ -158,8 +151,6 @@ class OutagesRun {
 function figuresOf(plan: OutagePlan, history: OutageHistory): Record<string, number> {
   const demands = history.aftermaths.map(({ calm }) => rule(history.upTo(calm)).demand)
   const count = (wanted: string): number => demands.filter(demand => demand === wanted).length
-  const views = history.all('store').filter(({ as }) => as === 'view')
-  const seated = views.find(({ view }) => view.seats !== undefined)
   return {
     'runs with logs': Number(plan.hasLogs),
     'runs with servers': Number(plan.size === 'servers'),
@@ -168,9 +159,6 @@ function figuresOf(plan: OutagePlan, history: OutageHistory): Record<string, num
     'runs with only witnesses as servers': Number(plan.isServed),
     'runs with a client': Number(plan.hasClient),
     'runs with extra pods': Number(plan.extraPods > 0),
-    'runs that switch seats off': Number(
-      views.some(({ view }) => view.id > (seated?.view.id ?? Infinity) && !view.seats),
-    ),
     'the group must continue': count('continue'),
     'the group must wait': count('wait'),
     'the group may do either': count('open'),

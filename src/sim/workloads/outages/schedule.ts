@@ -1,4 +1,3 @@
-import { lacks } from '../../abilities.js'
 import { CLUSTER_FAULTS, MAJORITY_FAULTS } from '../../cluster/fault-kinds.js'
 import { type Exemption, FaultInjector } from '../../cluster/faults.js'
 import type { SeededRandom } from '../../random.js'
@@ -39,7 +38,7 @@ const COMMON_FAULTS = CLUSTER_FAULTS.filter(fault => !EXEMPTIONS.some(({ faults 
 export const OUTAGE_FAULTS = [...new Set([...OWN_FAULTS, ...COMMON_FAULTS])]
 export type OutageFault = (typeof OUTAGE_FAULTS)[number]
 
-/** How much more often than others a fault is drawn. These end in a lost quorum, or switch seats on and off. */
+/** How much more often than others a fault is drawn. These end in a lost quorum, or mix two releases. */
 const WEIGHTS: Partial<Record<OutageFault, number>> = {
   'crash of several': 2,
   'loss during maintenance': 3,
@@ -73,8 +72,7 @@ export class OutageSchedule {
     const random = this.#random
     const site = this.#site
     const hosts = shuffled(this.#random, site.hosts).slice(random.chance(0.15) ? 1 : 0)
-    if (site.plan.hasLogs && site.plan.size === 'servers' && site.cluster.isHeldToDrills && random.chance(0.2))
-      await this.#abandonStart()
+    if (site.plan.hasLogs && site.plan.size === 'servers' && random.chance(0.2)) await this.#abandonStart()
     const isLate = random.chance(0.3)
     if (isLate) this.#partition(this.#some())
     for (const host of hosts) {
@@ -143,7 +141,7 @@ export class OutageSchedule {
       'full disk': plan.hasLogs,
       'slow disk': plan.hasLogs,
       'broken link': cluster.hosts.length > 1,
-      'rejecting firewall': cluster.hosts.length > 1 && !lacks(cluster.options.release, 'storage'),
+      'rejecting firewall': cluster.hosts.length > 1,
       'lost disk': plan.hasLogs && takesBlankDisk,
       'rolling upgrade': plan.hasUpgrade && hasOld,
       'older joiner': plan.hasUpgrade && !hasOld && mayGrow,

@@ -13,8 +13,6 @@ export interface PodStage {
   readonly clock: { readonly nowMs: number }
   readonly history: PodHistory
   readonly timeline: Timeline
-  /** Whether the pod's release promises true reasons for its exclusions. */
-  readonly isJudged: boolean
 }
 
 /** The program of a pod. Unless it is a dedicated server, it keeps writing new keys to a map. */
@@ -71,7 +69,7 @@ export class PodApplication implements Application {
     group.on('batch', () => {})
     group.on('error', error => timeline.onFailed(process.id, error))
     group.on('rejoining', (_, reason) => {
-      if (this.#stage.isJudged) history.exclusions.push({ ...this.#event, reason })
+      history.exclusions.push({ ...this.#event, reason })
       timeline.count(process.id, `exclusions: ${reason}`)
     })
     if (options.witness) return

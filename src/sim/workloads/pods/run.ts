@@ -23,7 +23,7 @@ const STUCK_MS = 8_000
  */
 export function podsWorkload(options: ClusterOptions = {}): Workload {
   const guarantees = ['pods-settle', ...Object.keys(POD_CHECKERS)]
-  return clusterWorkload(options, { name: 'pods', guarantees, hasDrills: false, needs: ['servers'], Run: PodsRun })
+  return clusterWorkload(options, { name: 'pods', guarantees, hasDrills: false, Run: PodsRun })
 }
 
 class PodsRun {
@@ -42,8 +42,7 @@ class PodsRun {
       cuts: [],
     }
     const run = (process: HostProcess): PodApplication => {
-      const isJudged = cluster.isHeldTo('newcomers', process)
-      const stage = { clock: cluster.sim, history, timeline: cluster.timeline, isJudged }
+      const stage = { clock: cluster.sim, history, timeline: cluster.timeline }
       return new PodApplication(process, stage, kindOf(process.host) === 'client' ? CLIENT : plan.server)
     }
     const cluster: SimCluster<PodApplication> = new SimCluster(seed, plan.cluster, {

@@ -205,8 +205,7 @@ export const STEPS: Readonly<Record<string, PodStep>> = {
       await cluster.sim.runUntil(() => added.every(pod => cluster.process(pod)!.group !== undefined), ENTRY_MS)
       const fromMs = cluster.sim.nowMs
       await cluster.sim.run(CUT_MS)
-      if (clients.every(client => cluster.isHeldTo('newcomers', cluster.process(client)!)))
-        pods.history.cuts.push({ fromMs, untilMs: cluster.sim.nowMs, cutFrom })
+      pods.history.cuts.push({ fromMs, untilMs: cluster.sim.nowMs, cutFrom })
       cluster.heal()
       await pods.settle()
       await Promise.all(added.map(pod => pods.delete(pod)))

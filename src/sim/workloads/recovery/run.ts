@@ -119,8 +119,7 @@ class RecoveryRun {
     stopIntruder?.()
     this.#sim.heal()
     this.#repairDisks()
-    // Before 0.4: a member drops the whole record in which its orphans begin.
-    if (!this.#cluster.runsOlderRelease && this.#random.chance(0.3)) await this.#orphanEndOfStream(this.#anyHost)
+    if (this.#random.chance(0.3)) await this.#orphanEndOfStream(this.#anyHost)
     // The probes of a drill leave gaps in the indices, which the checkers accept only beside a map.
     if (this.#program.hasMap) await this.#faults.drill()
     // The restart of all members would hide a wrong state in the memory of a survivor.
@@ -247,8 +246,7 @@ class RecoveryRun {
   }
 
   #checkpoint(host: string): void {
-    // Before 0.4: a checkpoint that lags behind removed orphans voids the last one.
-    const lag = this.#cluster.runsOlderRelease ? undefined : this.#random.pick([undefined, undefined, undefined, 0, 20])
+    const lag = this.#random.pick([undefined, undefined, undefined, 0, 20])
     if (this.#program.hasState || !this.#hasMessages) this.#cluster.application(host)?.checkpoint(lag)
   }
 

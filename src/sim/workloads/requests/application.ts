@@ -5,7 +5,6 @@ import type { JoinOptions } from '../../../runtime/join-options.js'
 import { isRefusalOfLeaver, offerAt } from '../../cluster/faults.js'
 import type { Application, HostProcess } from '../../cluster/process.js'
 import type { Timeline } from '../../cluster/timeline.js'
-import { internalsOf } from '../../internals.js'
 import type { SeededRandom } from '../../random.js'
 import type { Simulation } from '../../simulation.js'
 import type { CallerOutcome, HandlerRun, RequestRecord } from './history.js'
@@ -58,7 +57,7 @@ export interface RequestsStage {
   readonly requests: RequestRecord[]
 }
 
-/** Makes requests by topic, and opens and closes responders. A process of an older release only sends messages. */
+/** Makes requests by topic, and opens and closes responders. */
 export class RequestsApplication implements Application {
   readonly process: HostProcess
   readonly #stage: RequestsStage
@@ -91,7 +90,7 @@ export class RequestsApplication implements Application {
     if (!this.process.isActive) return
     if (random.chance(0.2)) offerAt(this.process, 'beside')
     if (this.#bus === undefined) return
-    if (!this.process.lacks('runningMax')) internalsOf(this.process.group!).requestServices!.requests.checkCounters()
+    this.process.group!.internals.requestServices!.requests.checkCounters()
     const count = random.chance(0.02) ? BURST : random.pick([1, 1, 8])
     for (let i = 0; i < count; i++) void this.request(this.#planRandomly(isCalm))
     if (random.chance(0.3)) this.#replace(random.pick(PATTERNS))
@@ -106,7 +105,7 @@ export class RequestsApplication implements Application {
 
   #openBus(name: string, openRequestsMax: number): TopicBus {
     const { process } = this
-    return new process.release.TopicBus!(process.group!, name, process.lacks('requestLoad') ? {} : { openRequestsMax })
+    return new process.release.TopicBus(process.group!, name, { openRequestsMax })
   }
 
   async #join(options: JoinOptions): Promise<void> {
@@ -118,7 +117,7 @@ export class RequestsApplication implements Application {
     group.on('error', error => process.isRunning && timeline.onFailed(process.host, error))
     group.on('excluded', () => timeline.count(process.host, 'exclusions'))
     group.on('merged', (_, won) => won || timeline.count(process.host, 'lost merges'))
-    if (process.lacks('requests') || !process.isRunning || process.isLeaving) return
+    if (!process.isRunning || process.isLeaving) return
     this.#bus = this.#openBus('bus', random.pick(OPEN_REQUESTS_MAXES))
     for (const pattern of PATTERNS) if (pattern === PATTERNS[0] || random.chance(0.5)) this.#respondRandomly(pattern)
   }
@@ -136,7 +135,7 @@ export class RequestsApplication implements Application {
 
   #respondRandomly(pattern: string): void {
     const runningMax = this.#stage.random.pick(RUNNING_MAXES)
-    this.#respond(pattern, this.#bus!, this.process.lacks('runningMax') ? undefined : runningMax)
+    this.#respond(pattern, this.#bus!, runningMax)
   }
 
   #respond(pattern: string, bus: TopicBus, runningMax: number | undefined): void {
@@ -169,7 +168,7 @@ export class RequestsApplication implements Application {
     const isBroken = job.brokenAt === id
     this.#stage.requests[job.number].runs.push(run)
     open.running.add(run)
-    const signal = process.lacks('requestLoad') ? undefined : this.#watchSignal(request, run)
+    const signal = this.#watchSignal(request, run)
     const heeded = job.heedsSignal ? signal : undefined
     if (job.workMs > 0 && !isBroken) await abortable(process.sleep(job.workMs), heeded).catch(NOTHING)
     if (job.nests && process.isRunning) await this.request(this.#planRandomly(false, false))
@@ -230,7 +229,7 @@ export class RequestsApplication implements Application {
     requests.push(record)
     this.#pending.add(record)
     const signal = abortAfterMs === undefined ? undefined : this.#abortLater(record, abortAfterMs)
-    const clock = internalsOf(process.group!).clock!
+    const { clock } = process.group!.internals
     const [startMs, pausedBeforeMs] = [clock.now(), process.isActive ? this.#pausedMs : 0]
     const result: Pick<CallerOutcome, 'reply' | 'code' | 'causeCode'> = await bus
       .request(record.topic, { number, ...job }, { timeoutMs: record.timeoutMs, signal })

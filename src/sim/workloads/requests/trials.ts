@@ -12,12 +12,10 @@ const PLACES = 2
 const OVERLOAD = 1.25
 const OVERLOAD_MS = 1_600
 
-/** Lets one caller of the current release run each `Trial` in a cluster that has settled. */
+/** Lets one caller run each `Trial` in a cluster that has settled. */
 export async function runTrials(cluster: SimCluster<RequestsApplication>, random: SeededRandom): Promise<void> {
-  const workers = cluster.applications.filter(({ process }) => !process.lacks('requests'))
-  const callers = workers.filter(({ process }) => !process.lacks('requestLoad'))
-  if (callers.length === 0) return
-  const caller = random.pick(callers)
+  const workers = cluster.applications
+  const caller = random.pick(workers)
 
   /** Each trial has a bus of its own, so that the caller remembers nothing of the earlier ones. */
   async function run(kind: Trial['kind'], limits: Limits, ms: number, count: number, plan: () => Asked): Promise<void> {
@@ -35,16 +33,12 @@ export async function runTrials(cluster: SimCluster<RequestsApplication>, random
   }
 
   const count = Math.round((OVERLOAD * workers.length * PLACES * OVERLOAD_MS) / WORK_MS)
-  // A worker notices an overload by the cancellations.
-  const mayLimitWorkers = cluster.applications.every(({ process }) => !process.lacks('runningMax'))
-  const limits: Limits = mayLimitWorkers && random.chance(0.5) ? [256, PLACES] : [PLACES]
+  const limits: Limits = random.chance(0.5) ? [256, PLACES] : [PLACES]
   await run('overload', limits, OVERLOAD_MS, count, () => ({ job: JOB, timeoutMs: 200 }))
 
   const job = { ...JOB, brokenAt: random.pick(workers).process.id }
   if (workers.length > 1) await run('broken worker', [256], 200, 30 * workers.length, () => ({ job, timeoutMs: 1_500 }))
 
-  // Cancellations need a feature of the view.
-  if (callers.length < cluster.applications.length) return
   const waits = { ...JOB, workMs: 1_000, heedsSignal: true }
   await run('cancellation', [256], 20, 8, () => ({
     job: waits,

@@ -16,8 +16,6 @@ export interface ShardsStage extends RecordingStage<ShardsObservation> {
   readonly random: SeededRandom
   readonly shards: ShardList
   readonly options: JoinOptions
-  /** Whether some hosts run a release that lacks metadata. */
-  readonly isMixed: boolean
   /** A new number for a call or a lease. */
   nextId(): number
 }
@@ -25,10 +23,7 @@ export interface ShardsStage extends RecordingStage<ShardsObservation> {
 /** How long the work on a shard goes on after its signal has aborted. */
 const CLEANUP_MS = [0, 0, 5, 40, 250]
 
-/**
- * One process. It works on shards and contends for a lock through the public API. With a release before 0.3, it only
- * takes the lock.
- */
+/** One process. It works on shards and contends for a lock through the public API. */
 export class ShardUser extends RecordingApplication<ShardsObservation, ShardsStage> {
   /** Aborts the current call of `shards`, if there is one. */
   #working: AbortController | undefined
@@ -36,12 +31,11 @@ export class ShardUser extends RecordingApplication<ShardsObservation, ShardsSta
 
   constructor(process: HostProcess, stage: ShardsStage, meta: MemberMeta | undefined, isWorker: boolean) {
     super(process, stage)
-    this.note({ type: 'start', lacksPresence: process.lacks('presence'), meta })
+    this.note({ type: 'start', meta })
     process.join({ ...stage.options, meta }).then(
       group => this.#onJoined(group, isWorker),
       (error: TuttiError) => {
-        // A group cannot have both metadata and a member that lacks it.
-        if (!(stage.isMixed && error.code === 'ERR_TUTTI_VERSION')) this.onFailed(error)
+        this.onFailed(error)
         process.kill({}, `could not join: ${error.message}`)
       },
     )
@@ -52,12 +46,12 @@ export class ShardUser extends RecordingApplication<ShardsObservation, ShardsSta
   }
 
   startWork(): void {
-    if (this.isWorking || this.unfinished !== undefined || this.process.lacks('shards')) return
+    if (this.isWorking || this.unfinished !== undefined) return
     this.#working = new AbortController()
     const { signal } = this.#working
     this.note({ type: 'work', isOn: true })
     const work = (shard: number | string, lease: Lease) => this.#own(String(shard), lease)
-    const shards = this.process.release.shards!
+    const { shards } = this.process.release
     const [group, list] = [this.process.group!, this.stage.shards]
     const call =
       typeof list === 'number'
@@ -74,10 +68,9 @@ export class ShardUser extends RecordingApplication<ShardsObservation, ShardsSta
     this.#working = undefined
   }
 
-  lock(holdMs: number, isTry: boolean): void {
+  lock(holdMs: number, ifAvailable: boolean): void {
     const { group, release } = this.process
     const call = this.stage.nextId()
-    const ifAvailable = isTry && !this.process.lacks('ifAvailable')
     this.note({ type: 'call', call, ifAvailable })
     const hold = async (lease: Lease | null) => {
       if (lease === null) return 'taken'
@@ -105,7 +98,7 @@ export class ShardUser extends RecordingApplication<ShardsObservation, ShardsSta
   }
 
   #onJoined(group: Group, isWorker: boolean): void {
-    if (!this.process.lacks('presence')) group.on('view', (view, change) => this.#onView(group, view, change))
+    group.on('view', (view, change) => this.#onView(group, view, change))
     group.on('excluded', () => {
       this.#wasExcluded = true
     })
@@ -146,7 +139,7 @@ export class ShardUser extends RecordingApplication<ShardsObservation, ShardsSta
     await this.process.sleep(cleanupMs)
     // The code of a killed process does not go on.
     if (!this.process.isRunning) await new Promise(() => {})
-    if (this.process.isLeaving && !this.#wasExcluded && !this.process.lacks('machines')) this.#save(shard)
+    if (this.process.isLeaving && !this.#wasExcluded) this.#save(shard)
     finish()
   }
 

@@ -154,13 +154,10 @@ function* ifAvailable(history: ShardsHistory): Generator<Finding<Exception>> {
 const processesOf = (history: ShardsHistory): Map<string, string> =>
   new Map(history.all('view').map(({ self, process }) => [self, process]))
 
-const isMixed = (history: ShardsHistory): boolean => history.all('start').some(({ lacksPresence }) => lacksPresence)
-
 /** Members that change views together give the same reasons. Only a leaver is graceful, and in a calm group it is. */
 function* departures(history: ShardsHistory): Generator<Finding<Exception>> {
   const processes = processesOf(history)
   const first = new Map<string, { reason: string; process: string }>()
-  const mayBeUnknown = isMixed(history)
   for (const view of history.all('view')) {
     const { process, lineage, id, hasStayed } = view
     for (const { name, incarnation, reason } of view.departures) {
@@ -171,8 +168,7 @@ function* departures(history: ShardsHistory): Generator<Finding<Exception>> {
       if (reason === 'graceful' && leaver !== undefined && !hasAsked)
         yield { process, what: `saw ${subject}, which has not called leave` }
       if (!hasStayed) continue
-      if (reason === 'unknown' && !mayBeUnknown)
-        yield { process, what: `saw ${subject}, although it knows the decision` }
+      if (reason === 'unknown') yield { process, what: `saw ${subject}, although it knows the decision` }
       const key = `${lineage} ${id} ${incarnation}`
       const other = first.get(key) ?? { reason, process }
       first.set(key, other)
@@ -189,31 +185,24 @@ function* departures(history: ShardsHistory): Generator<Finding<Exception>> {
         yield { process, what: `saw the leaver ${period.step.process} as excluded` }
 }
 
-/**
- * Every view shows the metadata that each member has passed. Beside a release that lacks it, it may show none at all,
- * but then everywhere.
- */
+/** Every view shows the metadata that each member has passed. */
 function* metadata(history: ShardsHistory): Generator<Finding<Exception>> {
   const processes = processesOf(history)
   const passed = new Map(history.all('start').map(({ process, meta }) => [process, JSON.stringify(meta)]))
   const first = new Map<string, string>()
-  const mayLack = isMixed(history)
   for (const { process, lineage, id, members, departures } of history.all('view')) {
     const text = JSON.stringify(members.map(({ meta }) => meta))
     const key = `${lineage} ${id} ${members.map(({ incarnation }) => incarnation)}`
     if ((first.get(key) ?? text) !== text)
       yield { process, what: `has other metadata in view ${id} than another member` }
     first.set(key, text)
-    for (const list of [members, departures]) {
-      if (mayLack && list.every(({ meta }) => meta === undefined)) continue
-      for (const { name, incarnation, meta } of list) {
-        const owner = processes.get(incarnation)
-        if (owner !== undefined && passed.get(owner) !== JSON.stringify(meta))
-          yield {
-            process,
-            what: `has the metadata ${JSON.stringify(meta)} of ${name} in view ${id}, not ${passed.get(owner)}`,
-          }
-      }
+    for (const { name, incarnation, meta } of [...members, ...departures]) {
+      const owner = processes.get(incarnation)
+      if (owner !== undefined && passed.get(owner) !== JSON.stringify(meta))
+        yield {
+          process,
+          what: `has the metadata ${JSON.stringify(meta)} of ${name} in view ${id}, not ${passed.get(owner)}`,
+        }
     }
   }
 }

@@ -16,7 +16,7 @@ export type ShardsStep = 'join' | 'leave' | 'crash' | 'start of work' | 'end of 
 /** What an application does or sees. */
 export type ShardsObservation =
   | ProcessObservation
-  | { type: 'start'; lacksPresence: boolean; meta: MemberMeta | undefined }
+  | { type: 'start'; meta: MemberMeta | undefined }
   | { type: 'leave' }
   /** The member is excluded, or its lineage has ended. */
   | { type: 'separated' }

@@ -1,5 +1,4 @@
 import { countOf, shardAt } from '../../../services/machines/shards.js'
-import { lacks } from '../../abilities.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { FaultInjector } from '../../cluster/faults.js'
 import { type ClusterOptions, majorityOf, namesOf, sizeOf } from '../../cluster/options.js'
@@ -44,7 +43,6 @@ class ShardsRun {
   readonly #ownership = new Ownership()
   readonly #hasLogs: boolean
   readonly #faults: FaultInjector
-  #hasHadFault = false
 
   constructor(seed: number, options: ClusterOptions) {
     const random = new SeededRandom(seed).fork().fork()
@@ -61,7 +59,6 @@ class ShardsRun {
         expect: majorityOf(hosts.length),
         ...(this.#hasLogs && { log: { dir: 'log', checkpointBytes: 4_096 } }),
       },
-      isMixed: lacks(options.release, 'presence'),
       nextId: () => ++ids,
       record: (process, observation) => this.#record(process, observation),
     }
@@ -90,10 +87,7 @@ class ShardsRun {
 
   #run(process: HostProcess): ShardUser {
     const random = this.#random
-    // A few processes pass metadata before the upgrade is complete, and must be refused.
-    const isEarly =
-      this.#stage.isMixed && (this.#cluster.processes.some(each => each.lacks('presence')) || !this.#hasHadFault)
-    const hasMeta = !process.lacks('presence') && random.chance(isEarly ? 0.1 : 0.8)
+    const hasMeta = random.chance(0.8)
     const meta = hasMeta ? { process: process.id, filler: '.'.repeat(random.pick([0, 400])) } : undefined
     return new ShardUser(process, this.#stage, meta, random.chance(0.85))
   }
@@ -102,10 +96,8 @@ class ShardsRun {
     const random = this.#random
     await this.#calm()
     for (let rounds = random.pick([1, 1, 2]); rounds > 0; rounds--) {
-      // Without logs, a group that lacks the rules of recovery survives only one fault at a time.
-      for (let faults = this.#isFragile ? 1 : random.pick([1, 1, 2]); faults > 0; faults--) {
+      for (let faults = random.pick([1, 1, 2]); faults > 0; faults--) {
         this.#cluster.congest()
-        this.#hasHadFault = true
         await this.#faults.inflict()
       }
       this.#cluster.heal()
@@ -114,10 +106,6 @@ class ShardsRun {
     }
     await this.#faults.drill()
     await this.#calm()
-  }
-
-  get #isFragile(): boolean {
-    return lacks(this.#cluster.options.release, 'recovery') && !this.#hasLogs
   }
 
   #work(ms: number): Promise<void> {
@@ -165,7 +153,7 @@ class ShardsRun {
       holder.lock(CONTEST_MS, false)
       await this.#cluster.sim.run(this.#random.pick([0, 1, 100]))
     }
-    for (const user of this.#users) if (!user.process.lacks('ifAvailable')) user.lock(CONTEST_MS, true)
+    for (const user of this.#users) user.lock(CONTEST_MS, true)
   }
 
   /** Waits until the hosts are in one view and the shards are spread, or for as long as that may take. */
@@ -197,7 +185,6 @@ class ShardsRun {
     return {
       'leases of shards': history.all('grant').filter(({ name }) => name !== LOCK).length,
       'calls that found the lock taken': history.all('return').filter(({ outcome }) => outcome === 'taken').length,
-      'joins refused beside an older release': history.all('stop').filter(({ how }) => how.includes('`meta`')).length,
       ...tally('departure', ['graceful', 'excluded', 'unknown'], reasons),
       ...tally(
         'step',

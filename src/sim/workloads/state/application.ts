@@ -39,16 +39,13 @@ export class StateUser extends RecordingApplication<StateObservation, StateStage
   #list: Awaited<ReturnType<typeof openList>> | undefined
   #sends = 0
   isLeader = false
-  /** When this member installed its latest view. */
-  viewAtMs = 0
   /** The latest report about a call that is still pending. */
   #waiting: Waiting | undefined
 
   constructor(process: HostProcess, host: HostPlan, stage: StateStage) {
     super(process, stage)
     this.host = host
-    const role = host.isWitness ? 'witness' : process.isOld ? 'old release' : 'member'
-    this.note({ type: 'start', role, servers: process.servers })
+    this.note({ type: 'start', role: host.isWitness ? 'witness' : 'member', servers: process.servers })
     this.#call('join', {}, async () => this.#onJoined(await process.join(this.#options())))
   }
 
@@ -127,11 +124,6 @@ export class StateUser extends RecordingApplication<StateObservation, StateStage
     }
   }
 
-  reform(): void {
-    this.note({ type: 'reform' })
-    this.process.group!.reform()
-  }
-
   leave(): void {
     if (this.process.isActive) this.#call('leave', {}, () => this.process.leave())
   }
@@ -171,8 +163,6 @@ export class StateUser extends RecordingApplication<StateObservation, StateStage
     group.on('quorum', has => this.note({ type: 'note', text: has ? 'has a quorum' : 'has no quorum' }))
     group.on('error', error => this.onFailed(error))
     for (const state of this.host.opens) this.open(state)
-    // An older member keeps the keys of runOnce only after its own first call.
-    if (this.stage.plan.isMixed) this.runOnce('start')
     if (!this.host.isCandidate) return
     const lead = async (lease: Lease) => {
       this.isLeader = true
@@ -183,7 +173,6 @@ export class StateUser extends RecordingApplication<StateObservation, StateStage
   }
 
   #onView({ lineage, id, members }: View): void {
-    this.viewAtMs = this.stage.sim.nowMs
     const names = (votes: boolean) => members.filter(({ voter }) => voter === votes).map(({ name }) => name)
     this.note({ type: 'view', lineage, id, voters: names(true), others: names(false) })
   }

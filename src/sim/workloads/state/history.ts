@@ -14,7 +14,7 @@ export type StateOperation = (typeof WRITES)[number] | 'join' | 'leave' | 'open'
 export type StateObservation =
   | ProcessObservation
   /** `servers` overrides the `quorumMin` of the scope, because an operator may change it. */
-  | { type: 'start'; role: 'member' | 'witness' | 'old release'; servers?: number | undefined }
+  | { type: 'start'; role: 'member' | 'witness'; servers?: number | undefined }
   | { type: 'view'; lineage: string; id: number; voters: readonly string[]; others: readonly string[] }
   | { type: 'call'; call: number; op: StateOperation; state?: StateName; key?: string }
   /** `won`: the result of `add` or `runOnce`. */
@@ -28,7 +28,6 @@ export type StateObservation =
   | { type: 'release'; name: string; token: bigint }
   | { type: 'waiting'; reason: string; remedy: string }
   | { type: 'warning'; code: string | undefined; text: string }
-  | { type: 'reform' }
   /** A rejecting firewall begins to divide the hosts. All of them record the same `id`. */
   | { type: 'firewall'; id: number; isInside: boolean }
   /** The process still runs after the network has healed and the group has had time to settle. */
@@ -43,8 +42,6 @@ export interface StateScope {
   readonly hosts: number
   readonly hasLogs: boolean
   readonly quorumMin: number
-  /** Whether members of a release before 0.3 take part. */
-  readonly isMixed?: boolean
   readonly options?: { readonly expect?: number | undefined }
 }
 

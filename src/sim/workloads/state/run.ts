@@ -1,6 +1,6 @@
-import { lacks } from '../../abilities.js'
 import { SimCluster } from '../../cluster/cluster.js'
-import { type ClusterFault, FaultInjector } from '../../cluster/faults.js'
+import { FaultInjector } from '../../cluster/faults.js'
+import type { ClusterOptions } from '../../cluster/options.js'
 import { clusterWorkload } from '../../cluster/workload.js'
 import { ORDERS } from '../../order-mix.js'
 import { SeededRandom } from '../../random.js'
@@ -10,22 +10,17 @@ import { type StateStage, StateUser } from './application.js'
 import { checkHistory, STATE_CHECKERS } from './checkers/index.js'
 import { STATES, StateHistory, type StateRecord } from './history.js'
 import type { StatePlan } from './plan.js'
-import { hostPlanOf, planOf, type StateOptions } from './plan.js'
+import { hostPlanOf, planOf } from './plan.js'
 
 /** A member that was excluded several times waits for up to 30 s. */
 const SETTLE_MS = 40_000
-/** How long the operator watches a group of an older release without a quorum before calling `reform`. */
-const REFORM_MS = 10_000
 const DURATIONS_MS = [300, 1_200, 2_500, 2_500, 4_000, 7_000]
-
-/** The faults that a group with members before 0.3 must survive, one at a time. */
-const MIXED_FAULTS: readonly ClusterFault[] = ['crash', 'graceful restart', 'pause', 'packet loss']
 
 /**
  * A workload in which applications use a map, a custom replicated state, a lock, a leader and `runOnce`, while hosts
  * and the network fail.
  */
-export function stateWorkload(options: StateOptions = {}): Workload {
+export function stateWorkload(options: ClusterOptions = {}): Workload {
   const guarantees = Object.keys(STATE_CHECKERS)
   return clusterWorkload(options, { name: 'state', guarantees, Run: StateRun })
 }
@@ -38,14 +33,13 @@ class StateRun {
   readonly #cluster: SimCluster<StateUser>
   readonly #faults: FaultInjector<'holders cut off' | 'close and reopen'>
 
-  constructor(seed: number, options: StateOptions) {
+  constructor(seed: number, options: ClusterOptions) {
     this.#random = new SeededRandom(seed).fork().fork()
     const plan = planOf(this.#random, options)
     this.#cluster = new SimCluster(seed, options, {
       group: 'app',
       hosts: plan.members.map(({ name }) => name),
       network: { latencyMs: plan.latencyMs },
-      upgradesByHand: plan.isMixed,
       run: process => new StateUser(process, hostPlanOf(plan, process.host), this.#stage),
     })
     this.#sim = this.#cluster.sim
@@ -78,16 +72,15 @@ class StateRun {
 
   async #schedule(): Promise<void> {
     const random = this.#random
-    const { hasLogs, isMixed, faults } = this.#stage.plan
+    const { hasLogs, faults } = this.#stage.plan
     // Logs of groups that were founded apart never merge.
-    if (!hasLogs && !isMixed && random.chance(0.15)) {
+    if (!hasLogs && random.chance(0.15)) {
       this.#cluster.partition(this.#cluster.some(random))
       this.#cluster.start()
       await this.#work(2_500)
       this.#cluster.heal()
     } else if (!(await this.#settle())) return
     await this.#work(100)
-    if (isMixed && !(await this.#upgrade())) return
     for (let i = 0; i < faults; i++) {
       this.#cluster.congest()
       await this.#faults.inflict()
@@ -105,19 +98,6 @@ class StateRun {
       application.append(true)
     }
     await this.#settle()
-  }
-
-  /** Replaces the older release, one host at a time. Returns whether the group has settled after each step. */
-  async #upgrade(): Promise<boolean> {
-    for (const host of this.#cluster.shuffled(this.#random)) {
-      if (!(await this.#settle())) return false
-      await this.#faults.upgrade(host)
-      await this.#work(300)
-      if (!(await this.#settle())) return false
-      if (this.#random.chance(0.3)) await this.#faults.inflict(this.#random.pick(MIXED_FAULTS))
-      this.#cluster.heal()
-    }
-    return this.#settle()
   }
 
   /** The only holder of a state is cut off, and the others open it. */
@@ -187,22 +167,9 @@ class StateRun {
     const isLed = (): boolean =>
       cluster.applications.some(({ isLeader }) => isLeader) ||
       !cluster.applications.some(({ host }) => host.isCandidate)
-    // All hosts return, so only a group that lacks the rules of recovery may need an operator.
-    let mayReform = lacks(cluster.options.release, 'recovery')
-    for (let ms = 0; ms < SETTLE_MS; ms += REFORM_MS) {
-      if (await cluster.settle({ calmMs: 300, msMax: REFORM_MS, also: isLed })) return true
-      if (mayReform) mayReform = !this.#reform()
-    }
+    if (await cluster.settle({ calmMs: 300, msMax: SETTLE_MS, also: isLed })) return true
     this.#stage.record('sim', { type: 'unsettled' })
     return false
-  }
-
-  /** If no member has a quorum, calls `reform` at the one with the newest view. Returns whether it did. */
-  #reform(): boolean {
-    const survivors = this.#cluster.applications.filter(({ process }) => process.isActive)
-    if (survivors.length === 0 || survivors.some(({ process }) => process.group!.hasQuorum)) return false
-    survivors.sort((a, b) => b.viewAtMs - a.viewAtMs)[0].reform()
-    return true
   }
 
   /** The processes that can make a call now. */

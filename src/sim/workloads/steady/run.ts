@@ -1,5 +1,4 @@
 import type { JoinOptions } from '../../../runtime/join-options.js'
-import { lacks } from '../../abilities.js'
 import { judge } from '../../cluster/checker.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { clusterWorkload } from '../../cluster/workload.js'
@@ -26,7 +25,6 @@ export function steadyWorkload(options: SteadyOptions = {}): Workload {
     name: 'steady',
     guarantees,
     hasDrills: false,
-    needs: ['group.ask'],
     ownOptions: ['members'],
     Run: SteadyRun,
   })
@@ -69,11 +67,7 @@ class SteadyRun {
 
   play(): Promise<Verdict> {
     const history = { site: this.#plan.site, steps: this.#steps, viewChanges: this.#viewChanges }
-    const { release, upgrade } = this.#cluster.options
-    // Releases before 0.9 exceed the bounds. Such a build is held to them only if it runs alone, as a negative control.
-    const isBounded = upgrade === false || !lacks(release, 'boundedDelays')
-    const checkers = isBounded ? STEADY_CHECKERS : { 'steady-progress': STEADY_CHECKERS['steady-progress'] }
-    return this.#cluster.verdict(this.#schedule(), () => judge(checkers, history))
+    return this.#cluster.verdict(this.#schedule(), () => judge(STEADY_CHECKERS, history))
   }
 
   #optionsOf(host: string): JoinOptions {

@@ -59,7 +59,7 @@ export class Streamer implements Application {
   constructor(process: HostProcess, stage: StreamsStage, options: JoinOptions) {
     this.process = process
     this.#stage = stage
-    this.listensOn = process.lacks('streams') ? [] : ['', CHANNEL].filter(() => stage.random.chance(0.85))
+    this.listensOn = ['', CHANNEL].filter(() => stage.random.chance(0.85))
     this.#join(options).catch(error => stage.timeline.onFailed(process.host, error))
   }
 
@@ -76,7 +76,7 @@ export class Streamer implements Application {
     const { group, isActive } = this.process
     if (!isActive) return
     offerAt(this.process, 'before')
-    if (!this.process.lacks('streams')) this.#write(group!, isCalm)
+    this.#write(group!, isCalm)
     offerAt(this.process, 'after')
   }
 
@@ -106,7 +106,6 @@ export class Streamer implements Application {
       writtenBytes: 0,
       isEnded: false,
       views: [],
-      older: [],
       readings: [],
     }
     const writer = messengerOf(group, channel).createWriteStream({ number })
@@ -121,12 +120,11 @@ export class Streamer implements Application {
     unwatch()
     if (writer.receivers.length > 0) record.receivers = writer.receivers.map(({ member }) => idOf(member))
     record.outcome ??= error?.code ?? 'finished'
-    if (error !== undefined) record.problem = error.message
     this.#open.delete(record)
     this.#stage.timeline.count(
       this.process.host,
       `writers: ${record.outcome}`,
-      `${record.name} ${record.problem ?? ''}`,
+      `${record.name} ${error?.message ?? ''}`,
     )
   }
 
@@ -135,8 +133,6 @@ export class Streamer implements Application {
     const look = (): void => {
       const others = group.view.members.filter(({ incarnation }) => incarnation !== group.self.incarnation)
       record.views.push(others.map(idOf))
-      for (const member of others)
-        if (this.#stage.applicationOf(member)?.process.lacks('streams')) record.older.push(member.name)
     }
     look()
     return this.#stage.onView(group, look)

@@ -53,21 +53,10 @@ export const STREAM_CHECKERS = forEachSubject(subjectsOf, findingOf, {
       if (leadBytesMax > leadBytesAllowed) yield `was ${leadBytesMax} bytes ahead of ${member}`
   },
 
-  /** A stream is refused only before it starts, and the error names members of 0.1 or 0.2. */
-  *'stream-upgrade'({ outcome, problem = '', older, receivers = [] }) {
-    const named = problem.split('upgrade ')[1]?.split(', ') ?? []
-    if (outcome === 'ERR_TUTTI_UNSUPPORTED' && !(named.length > 0 && named.every(name => older.includes(name))))
-      yield `was refused without naming an older member: ${problem}`
-    if (outcome === 'ERR_TUTTI_UNSUPPORTED' && receivers.length > 0) yield 'was refused after it had started'
-  },
-
-  /**
-   * Every writer and reader settles. Once the faults have ended, streams finish, or are refused beside such a member.
-   */
-  *'stream-termination'({ outcome, isCalm, older, readings, receipts = [] }) {
-    const expected = older.length > 0 ? 'ERR_TUTTI_UNSUPPORTED' : 'finished'
+  /** Every writer and reader settles. Once the faults have ended, streams finish. */
+  *'stream-termination'({ outcome, isCalm, readings, receipts = [] }) {
     if (outcome === undefined) yield 'still waits'
-    else if (isCalm && outcome !== expected) yield `has the outcome ${outcome} in a healthy group`
+    else if (isCalm && outcome !== 'finished') yield `has the outcome ${outcome} in a healthy group`
     for (const { member, outcome } of readings) if (outcome === undefined) yield `has not ended or failed at ${member}`
     for (const { member, state, listens } of receipts)
       if (isCalm && state !== (listens ? 'done' : 'discarded')) yield `is '${state}' at ${member} in a healthy group`

@@ -47,14 +47,10 @@ export interface StreamRecord {
   isEnded: boolean
   /** The other members of the sender's views, from the call on. */
   readonly views: (readonly string[])[]
-  /** The names of the members without streams in any of these views. */
-  readonly older: string[]
   /** Undefined if the sender never saw the stream start. */
   receivers?: readonly string[]
   receipts?: readonly StreamReceipt[]
   /** 'finished', 'aborted' by the application, 'crashed' with its process, or an error code. */
   outcome?: string
-  /** The message of the error. */
-  problem?: string
   readonly readings: StreamReading[]
 }

@@ -7,7 +7,6 @@ import { type ClusterOptions, namesOf, sizeOf } from '../../cluster/options.js'
 import type { Timeline } from '../../cluster/timeline.js'
 import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom } from '../../random.js'
-import { THIS_RELEASE } from '../../release.js'
 import type { Verdict, Workload } from '../../workload.js'
 import { Streamer, type StreamsStage, type Written } from './application.js'
 import { checkStreams, STREAM_CHECKERS } from './checkers.js'
@@ -69,7 +68,6 @@ class StreamsRun implements StreamsStage {
   async #schedule(): Promise<void> {
     await this.#cluster.mustSettle()
     await this.#round()
-    if (this.#cluster.options.upgrade !== false) await this.#upgrade()
     await this.#round()
     if (this.#cluster.isCongested) await this.#congest()
     await this.#faults.drill()
@@ -108,16 +106,6 @@ class StreamsRun implements StreamsStage {
     cluster.start()
     await this.#work(random.pick([5, 300]))
     await cluster.mustSettle()
-  }
-
-  /** Replaces the members that lack streams one by one. Streams begin just when the last one has left. */
-  async #upgrade(): Promise<void> {
-    for (const process of this.#cluster.processes.filter(each => each.lacks('streams'))) {
-      await this.#cluster.sim.until(process.leave())
-      await this.#work(2)
-      this.#cluster.start([process.host], THIS_RELEASE)
-      await this.#cluster.mustSettle()
-    }
   }
 
   /**

@@ -10,7 +10,6 @@ import type { SeededRandom } from '../../random.js'
 import {
   type MissedEvent,
   matches,
-  namesOneOf,
   outcomeOf,
   type ProcessRecord,
   type PublisherStanding,
@@ -37,10 +36,6 @@ export interface TopicsStage {
   era: number
   /** While the group's progress is watched, because one stalled reader may hold all senders back. */
   readsAtFullSpeed: boolean
-  /** The incarnations of the processes whose release lacks retained values. */
-  readonly oldIncarnations: Set<string>
-  /** Whether that host runs such a process. One that joins or rejoins is in a view before it notes its incarnation. */
-  runsOld(host: string): boolean
 }
 
 interface Reader {
@@ -54,10 +49,7 @@ interface Reader {
   wake?: () => void
 }
 
-/**
- * Publishes and subscribes in one process, and records what it sees. A release before 0.3 has only callbacks and
- * plain messages.
- */
+/** Publishes and subscribes in one process, and records what it sees. */
 export class TopicsApplication implements Application {
   readonly process: HostProcess
   readonly record: ProcessRecord
@@ -70,7 +62,6 @@ export class TopicsApplication implements Application {
   #isSeparated = false
   #quorumLosses = 0
   #token: Token | undefined
-  #hasMetOld = false
   #hasCopy = false
   #isCalm = false
 
@@ -79,7 +70,6 @@ export class TopicsApplication implements Application {
     this.#scene = scene
     this.record = {
       id: process.id,
-      isPlain: process.lacks('topics'),
       receipts: [],
       subscriptions: [],
       life: 0,
@@ -108,8 +98,7 @@ export class TopicsApplication implements Application {
   act(): void {
     const { random } = this.#scene
     if (!this.process.isActive || this.#bus === undefined) return
-    if (this.record.isPlain || random.chance(0.7))
-      for (let left = random.pick([1, 1, 3, 8]); left > 0; left--) this.#publishAny()
+    if (random.chance(0.7)) for (let left = random.pick([1, 1, 3, 8]); left > 0; left--) this.#publishAny()
     else if (this.#readers.size < SUBSCRIPTIONS_MAX) this.#subscribeAny()
     else this.#unsubscribe(random.pick([...this.#readers]))
   }
@@ -126,13 +115,13 @@ export class TopicsApplication implements Application {
 
   /** Makes calls of every kind, which must succeed. */
   publishLast(): void {
-    if (!this.record.isPlain) this.#call('retain', 'news', {})
+    this.#call('retain', 'news', {})
     this.#call('plain', 'q.a', {})
   }
 
   /** Reads the final retained values. */
   subscribeLast(): void {
-    if (!this.record.isPlain) this.#subscribe('>', 'wait', 1_000, 0)
+    this.#subscribe('>', 'wait', 1_000, 0)
   }
 
   /** Ends the retained values of `subscribeLast`. */
@@ -148,9 +137,8 @@ export class TopicsApplication implements Application {
 
   #open(group: Group): void {
     const { id, release } = this.process
-    const { isPlain } = this.record
     const scene = this.#scene
-    const bus = new release.TopicBus!(group)
+    const bus = new release.TopicBus(group)
     const era = BigInt(scene.era)
     let token: Token | undefined
     let view = 0
@@ -166,7 +154,7 @@ export class TopicsApplication implements Application {
     let separatedIn: View | undefined
     group.channel('bus').prependListener('view', ({ lineage, id }, { stayed }) => {
       gap = { lineage, view: id, hasRejoined: stayed.length === 0 }
-      this.#isSeparated ||= this.#hasOptions && stayed.length === 0
+      this.#isSeparated ||= stayed.length === 0
     })
     bus.on('missed', () => {
       this.#segment++
@@ -175,7 +163,6 @@ export class TopicsApplication implements Application {
       scene.timeline.count(id, 'separations')
     })
     const watchLife = (): void => {
-      if (isPlain) scene.oldIncarnations.add(group.self.incarnation)
       const { signal } = group
       if (!signal.aborted) signal.addEventListener('abort', separated)
     }
@@ -186,13 +173,12 @@ export class TopicsApplication implements Application {
       queueMicrotask(watchLife)
     }
     watchLife()
-    group.on('view', () => isPlain && scene.oldIncarnations.add(group.self.incarnation))
     group.on('message', () => {})
     group.on('blocked', reason => reason === 'no-quorum' && this.#quorumLosses++)
     group.on('quorum', () => this.#quorumLosses++)
     group.on('error', error => this.process.isRunning && this.#onLateFailure(error))
     this.#bus = bus
-    if (!isPlain && scene.random.chance(0.8)) this.#subscribeAny()
+    if (scene.random.chance(0.8)) this.#subscribeAny()
     if (scene.random.chance(0.5)) this.act()
   }
 
@@ -200,8 +186,7 @@ export class TopicsApplication implements Application {
    * Handles the failure of a call that has already resolved for lack of a quorum, which the group reports as an event.
    */
   #onLateFailure(error: TuttiError): void {
-    const isRefusal = error.code === 'ERR_TUTTI_UNSUPPORTED' && namesOneOf(error.message, this.#oldMembers)
-    if (!isRefusal && !isRefusalOfLeaver(error, this.process)) this.#scene.timeline.onFailed(this.process.id, error)
+    if (!isRefusalOfLeaver(error, this.process)) this.#scene.timeline.onFailed(this.process.id, error)
   }
 
   #onMessage(id: number, topic: string, token: Token | undefined, view: number): void {
@@ -209,30 +194,18 @@ export class TopicsApplication implements Application {
     this.record.receipts.push({ id, topic, token, view, life: this.record.life, segment: this.#segment })
     if (order === 'total' && safe) this.#token = token
     this.#scene.timeline.count(this.process.id, 'messages received', `${id} at ${token}`)
-    this.#hasMetOld ||= this.#oldMembers.length > 0
     for (const reader of this.#readers) {
       if (!matches(reader.record.pattern, topic)) continue
       reader.due++
-      const isBounded = reader.record.overflow !== 'wait' || !(this.#hasMetOld || this.#isSeparated)
+      const isBounded = reader.record.overflow !== 'wait' || !this.#isSeparated
       if (isBounded) reader.record.unreadMax = Math.max(reader.record.unreadMax, unreadOf(reader))
     }
-  }
-
-  /** Whether its release has `queue` and `missed`. */
-  get #hasOptions(): boolean {
-    return !this.process.lacks('machines')
-  }
-
-  get #oldMembers(): string[] {
-    const { members } = this.process.group!.view
-    const { oldIncarnations, runsOld } = this.#scene
-    return members.flatMap(({ name, incarnation }) => (oldIncarnations.has(incarnation) || runsOld(name) ? name : []))
   }
 
   #publishAny(): void {
     const { random } = this.#scene
     const topic = random.pick(TOPICS)
-    const draw = this.record.isPlain ? 0 : random.below(20)
+    const draw = random.below(20)
     if (draw < 7) this.#call('plain', topic, {})
     else if (draw < 15) this.#call('retain', topic, {})
     else if (draw < 16) this.#call('retain', UNSAFE_TOPIC, { safe: false })
@@ -253,11 +226,9 @@ export class TopicsApplication implements Application {
       `calls: ${kind}`,
       `${id} on ${topic}, ${order}${safe ? ', safe' : ''}`,
     )
-    const before = this.#oldMembers
-    const oldMembers = { some: before, throughout: [] }
     const { life } = this.record
     const after = this.#token
-    const awaitsQuorum = this.#hasOptions && safe && kind !== 'clear' && this.#scene.random.chance(0.25)
+    const awaitsQuorum = safe && kind !== 'clear' && this.#scene.random.chance(0.25)
     const call: TopicCall = {
       id,
       process,
@@ -267,12 +238,11 @@ export class TopicsApplication implements Application {
       order,
       safe,
       awaitsQuorum,
-      mustYield: this.#hasOptions && this.#hasCopy && !awaitsQuorum,
+      mustYield: this.#hasCopy && !awaitsQuorum,
       step,
       after,
       life,
       isCalm: this.#isCalm,
-      oldMembers,
     }
     const standing = (): PublisherStanding => ({
       hasQuorum: bus.hasQuorum,
@@ -281,19 +251,15 @@ export class TopicsApplication implements Application {
     })
     const atCall = { ...standing(), hasQuorum: bus.hasQuorum && !this.#isSeparated }
     const end = (outcome: string): void => {
-      const now = this.#oldMembers
       this.#pending.delete(call)
       call.outcome ??= outcome
       call.hosts = this.process.group!.view.members.map(({ name }) => name)
       this.#hasCopy ||= kind === 'retain' && outcome === 'confirmed'
-      call.oldMembers = { some: [...before, ...now], throughout: before.filter(name => now.includes(name)) }
       this.#scene.timeline.count(process, `calls that ended as ${outcome.split(':')[0]}`, `${id}`)
     }
     calls.push(call)
     this.#pending.add(call)
-    const options = this.record.isPlain
-      ? undefined
-      : { retain: kind === 'retain', order, safe, ...(awaitsQuorum && { queue: false }) }
+    const options = { retain: kind === 'retain', order, safe, ...(awaitsQuorum && { queue: false }) }
     const result = kind === 'clear' ? bus.clear(topic) : bus.publish(topic, id, options)
     result.then(
       () => end(outcomeOf(atCall, standing())),
@@ -314,7 +280,7 @@ export class TopicsApplication implements Application {
 
   #subscribe(pattern: string, overflow: SubscriptionRecord['overflow'], highWaterMark: number, delayMs: number): void {
     const begin = this.record.receipts.length
-    const gaps = this.#hasOptions ? this.#scene.random.pick(['option', 'event'] as const) : undefined
+    const gaps = this.#scene.random.pick(['option', 'event'] as const)
     const missed = (): void => {
       reader.markedSegment = this.#segment
       this.#scene.timeline.count(this.process.id, 'gaps marked', pattern)

@@ -3,7 +3,6 @@ import { type Finding, forEachSubject, judge } from '../../cluster/checker.js'
 import {
   isAtWonMerge,
   matches,
-  namesOneOf,
   type ProcessRecord,
   type SubscriptionRecord,
   type Token,
@@ -24,7 +23,7 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
   /** A message has the topic, data and sender with which it was published, and matches the pattern. */
   *'topic-integrity'({ receipts, subscriptions }, { calls }) {
     for (const { id, topic } of receipts)
-      if (calls[id]?.topic !== topic || calls[id].kind === 'clear' || isRefused(calls[id]))
+      if (calls[id]?.topic !== topic || calls[id].kind === 'clear')
         yield `received ${id} on ${topic}, which nobody published`
     for (const { pattern, yields } of subscriptions)
       for (const { id, topic, from, retained } of yields) {
@@ -61,12 +60,11 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
   },
 
   /** Between two events 'missed', a subscriber gets every message that another one gets. */
-  *'topic-no-gap'({ receipts, isPlain }, history) {
+  *'topic-no-gap'({ receipts }, history) {
     const own = receipts.filter(({ id, isUndone }) => isOrdered(history.calls[id]) && !isUndone)
-    const all = history.ordered.filter(({ id }) => !isPlain || history.calls[id].kind === 'plain')
-    const places = new Map(all.map(({ token }, place) => [token, place]))
+    const places = new Map(history.ordered.map(({ token }, place) => [token, place]))
     for (const [i, { token, segment }] of own.entries()) {
-      const next = all[places.get(token)! + 1]
+      const next = history.ordered[places.get(token)! + 1]
       if (own[i + 1]?.segment === segment && own[i + 1].token !== next?.token)
         yield `did not receive ${next?.id}, and emitted no 'missed'`
     }
@@ -137,9 +135,9 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
   },
 
   /** A message with `queue: false` whose call has resolved reaches every member that stays in the group. */
-  *'topic-confirmation'({ receipts, life, isFinal, isPlain }, { calls }) {
+  *'topic-confirmation'({ receipts, life, isFinal }, { calls }) {
     const first = receipts.find(({ id }) => isOrdered(calls[id]))?.token
-    if (!isFinal || life > 0 || isPlain || first === undefined) return
+    if (!isFinal || life > 0 || first === undefined) return
     for (const { id, kind, awaitsQuorum, outcome, after = -1n } of calls) {
       const isDue = awaitsQuorum && kind === 'plain' && (outcome === 'confirmed' || outcome === 'resolved')
       if (isDue && after >= first && !receipts.some(receipt => receipt.id === id))
@@ -214,33 +212,24 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
       }
   },
 
-  /**
-   * A retained value is refused while an older member is in the view, with an error that names it. Nothing else fails.
-   */
+  /** No call fails while its member is in the group. */
   *'topic-refusal'({ id }, { calls }) {
-    for (const call of calls.filter(({ process }) => process === id)) {
-      const { kind, outcome = '', oldMembers } = call
-      if (outcome.startsWith('ERR') && !(kind !== 'plain' && namesOneOf(outcome, oldMembers.some)))
-        yield `could not publish ${call.id}: ${outcome}`
-      if (kind !== 'plain' && outcome === 'confirmed' && oldMembers.throughout.length > 0)
-        yield `changed a retained value beside ${oldMembers.throughout.join(', ')}`
-    }
+    for (const call of calls)
+      if (call.process === id && call.outcome?.startsWith('ERR')) yield `could not publish ${call.id}: ${call.outcome}`
   },
 
   /** Every call ends, and in a healthy group every member gets every message. */
-  *'topic-termination'({ id, isFinal, isPlain, receipts }, { calls }) {
+  *'topic-termination'({ id, isFinal, receipts }, { calls }) {
     for (const call of calls) {
       if (call.process === id && call.outcome === undefined) yield `still waits for ${call.id}`
-      const isDue = isFinal && call.isCalm && (isPlain ? call.kind === 'plain' : call.kind !== 'clear')
-      if (isDue && !isRefused(call) && !receipts.some(({ id }) => id === call.id)) yield `never received ${call.id}`
+      const isDue = isFinal && call.isCalm && call.kind !== 'clear'
+      if (isDue && !receipts.some(({ id }) => id === call.id)) yield `never received ${call.id}`
     }
   },
 })
 
 export const checkTopics = (recorded: TopicsHistory): Violation[] =>
   judge(TOPIC_CHECKERS, { ...recorded, ordered: orderedReceipts(recorded) }).violations
-
-const isRefused = ({ outcome }: TopicCall): boolean => outcome?.startsWith('ERR_TUTTI_UNSUPPORTED') === true
 
 /** An excluded member may have delivered other messages in an order of its own. */
 const isOrdered = ({ order, safe }: TopicCall): boolean => order === 'total' && safe
@@ -273,7 +262,7 @@ function* wrongStart(
   const endOf = ({ id, process, life }: TopicCall): Token | undefined =>
     ordered.find(each => each.id > id && calls[each.id].process === process && calls[each.id].life === life)?.token
   for (const topic of new Set(changes.map(({ topic }) => topic))) {
-    const own = changes.filter(call => call.topic === topic && !isRefused(call))
+    const own = changes.filter(call => call.topic === topic)
     if (own.some(({ safe }) => !safe)) continue
     const values = ordered.filter(({ id }) => calls[id].kind === 'retain' && calls[id].topic === topic)
     const last = values.findLast(({ id, token }) => token! < first && calls[id].outcome === 'confirmed')

@@ -32,8 +32,6 @@ export interface TopicCall {
    * with its process, 'undone' with its side of a group without `servers`, or an error.
    */
   outcome?: string
-  /** Members without retained values that were in the view when it was made, or when it ended. */
-  oldMembers: { readonly some: readonly string[]; readonly throughout: readonly string[] }
 }
 
 /** A publisher's connection to the group at one moment. */
@@ -83,13 +81,13 @@ export interface SubscriptionRecord {
   /** How many receipts its process had at the beginning. */
   readonly begin: number
   readonly segment: number
-  /** How it learns of gaps: by its option `missed` or by the event. Undefined in a release without the option. */
-  readonly gaps?: 'option' | 'event' | undefined
+  /** How it learns of gaps: by its option `missed` or by the event. */
+  readonly gaps: 'option' | 'event'
   readonly yields: Yield[]
   /** Whether its process stayed in the group from the start until the first message that is not a retained value. */
   isStartCalm?: boolean
   dropped: number
-  /** The most messages that were unread while every member of the group had retained values. */
+  /** The most messages that were unread. With 'wait', a separation does not count. */
   unreadMax: number
   /** Whether it was open at the end of the run, and was read to its end. */
   isComplete: boolean
@@ -105,8 +103,6 @@ export interface MissedEvent {
 
 export interface ProcessRecord {
   readonly id: string
-  /** Whether its release has only plain messages. */
-  readonly isPlain: boolean
   readonly receipts: TopicReceipt[]
   readonly subscriptions: SubscriptionRecord[]
   /** How many separations have begun. */
@@ -136,10 +132,6 @@ export function isAtWonMerge({ lineage, view }: MissedEvent, process: string, tr
   }
   return false
 }
-
-/** Whether an error asks for the upgrade of one of these members. */
-export const namesOneOf = (error: string, names: readonly string[]): boolean =>
-  names.some(name => error.includes(` ${name} (0.`))
 
 const expressions = new Map<string, RegExp>()
 

@@ -1,11 +1,9 @@
-import { lacks } from '../../abilities.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import { FaultInjector, MAJORITY_FAULTS } from '../../cluster/faults.js'
 import { type ClusterOptions, majorityOf, namesOf, sizeOf } from '../../cluster/options.js'
 import type { HostProcess } from '../../cluster/process.js'
 import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom } from '../../random.js'
-import { THIS_RELEASE } from '../../release.js'
 import type { Verdict, Workload } from '../../workload.js'
 import { TopicsApplication, type TopicsStage } from './application.js'
 import { checkTopics, TOPIC_CHECKERS } from './checkers.js'
@@ -21,7 +19,7 @@ const GUEST = 'guest'
 export function topicsWorkload(options: ClusterOptions = {}): Workload {
   if (options.servers === 2) throw new RangeError('the workload topics needs at least 3 servers, so that one can fail')
   const guarantees = Object.keys(TOPIC_CHECKERS)
-  return clusterWorkload(options, { name: 'topics', guarantees, needs: ['TopicBus'], Run: TopicsRun })
+  return clusterWorkload(options, { name: 'topics', guarantees, Run: TopicsRun })
 }
 
 class TopicsRun {
@@ -53,8 +51,6 @@ class TopicsRun {
       calls: [],
       era: 0,
       readsAtFullSpeed: false,
-      oldIncarnations: new Set(),
-      runsOld: host => this.#cluster.process(host)?.lacks('topics') === true,
       timeline: this.#cluster.timeline,
     }
     this.#faults = new FaultInjector(this.#cluster, random, {
@@ -87,13 +83,7 @@ class TopicsRun {
   async #schedule(): Promise<void> {
     const cluster = this.#cluster
     await cluster.mustSettle()
-    await this.#round(() => this.#faults.inflict())
-    // No value can be retained before the upgrade.
-    if (lacks(cluster.options.release, 'topics') && cluster.options.upgrade !== false) {
-      await this.#round(() => this.#upgrade())
-      await this.#round(() => this.#faults.inflict('join'))
-    }
-    for (let left = this.#hasLogs ? 2 : 1; left > 0; left--) await this.#round(() => this.#faults.inflict())
+    for (let left = this.#hasLogs ? 3 : 2; left > 0; left--) await this.#round()
     if (cluster.isCongested) {
       cluster.congest()
       await this.#work(600)
@@ -102,10 +92,10 @@ class TopicsRun {
     await this.#end()
   }
 
-  async #round(disturb: () => Promise<void>): Promise<void> {
+  async #round(): Promise<void> {
     const cluster = this.#cluster
     const markUndone = watchSplit(cluster, { calls: this.#scene.calls, processes: this.#processes })
-    await disturb()
+    await this.#faults.inflict()
     await this.#work(3)
     cluster.heal()
     cluster.start()
@@ -117,15 +107,6 @@ class TopicsRun {
   #crashAll(): void {
     this.#cluster.crash(this.#cluster.hosts, { losesPower: this.#random.chance(0.5) })
     this.#scene.era++
-  }
-
-  async #upgrade(): Promise<void> {
-    for (const { host } of this.#cluster.processes.filter(process => process.lacks('topics'))) {
-      await this.#faults.stop([host])
-      this.#cluster.start([host], THIS_RELEASE)
-      await this.#work(30)
-      await this.#cluster.mustSettle()
-    }
   }
 
   #work(ms: number): Promise<void> {
@@ -159,7 +140,7 @@ class TopicsRun {
         failureTimeoutMs: 400,
         // Unread messages soon close a window.
         limits: { windowBytesMax: 16_384 },
-        ...(servers === undefined && !process.release.lacks?.has('quorumMin') && { expect: quorumMin }),
+        ...(servers === undefined && { expect: quorumMin }),
         ...(process.host === GUEST && { voter: false, log: undefined }),
       },
       this.#scene,

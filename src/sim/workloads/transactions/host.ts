@@ -160,7 +160,7 @@ export class ResourceHost implements Application {
 
   async #open(session: Session): Promise<void> {
     const { process } = session
-    const open = process.release.transactions!
+    const open = process.release.transactions
     session.transactions = await open(process.group!, 'transfers', this.#participant(process), this.#stage.options)
     if (process.isRunning) this.note({ type: 'open' })
   }

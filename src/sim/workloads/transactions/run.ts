@@ -1,6 +1,6 @@
 import { PROTOCOLS, type Protocol } from '../../../protocol/commit/decision.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
-import { FaultInjector, MAJORITY_FAULTS } from '../../cluster/faults.js'
+import { FaultInjector } from '../../cluster/faults.js'
 import { MOVES_WITH_NEW_HOSTS } from '../../cluster/moves.js'
 import { type ClusterOptions, majorityOf, namesOf, sizeOf } from '../../cluster/options.js'
 import { clusterWorkload } from '../../cluster/workload.js'
@@ -20,7 +20,7 @@ const PREPARE_MS_MAX = 100
  */
 export function transactionsWorkload(options: ClusterOptions = {}): Workload {
   const guarantees = Object.keys(TRANSACTION_CHECKERS)
-  return clusterWorkload(options, { name: 'transactions', guarantees, needs: ['transactions'], Run: TransactionRun })
+  return clusterWorkload(options, { name: 'transactions', guarantees, Run: TransactionRun })
 }
 
 class TransactionRun {
@@ -54,14 +54,7 @@ class TransactionRun {
       leadsMs: [],
       work: ms => this.#work(ms),
       own: { 'close and reopen': { weight: 4, inflict: host => this.#bank.cluster.application(host)?.reopen() } },
-      exemptions: () => [
-        {
-          faults: [...MAJORITY_FAULTS, 'rolling restart', 'scaling in and out'],
-          when: !join.log && this.#bank.cluster.runsOlderRelease && deployment.upgrade !== false,
-          because: 'before 0.7, a member aborts what is undecided in a stale copy. Alone, it is the negative control',
-        },
-        { faults: MOVES_WITH_NEW_HOSTS, because: 'each resource belongs to its host' },
-      ],
+      exemptions: () => [{ faults: MOVES_WITH_NEW_HOSTS, because: 'each resource belongs to its host' }],
     })
   }
 

@@ -6,7 +6,6 @@ export const EXCEPTIONS = [
   'write lost after a report of a possible loss',
   'write lost to a group that wrote behind a partition',
   'write kept by a member that waits for a silent host',
-  'write lost beside an older release',
   'lease in another lineage',
   'lease of a paused process',
 ] as const

@@ -12,8 +12,8 @@ const ABSENCES = ['seats', 'no-quorum', 'voters', 'members', 'search', 'state', 
 export function* explainedWait(history: OutageHistory): Generator<OutageFinding> {
   for (const { judged } of history.aftermaths) {
     const past = history.upTo(judged)
-    // A release before 0.3 does not report every wait, and a process whose disk hangs may not have opened its log.
-    for (const { process } of past.running().filter(start => !start.lacksRecovery && !past.hasBadDisk(start))) {
+    // A process whose disk hangs may not have opened its log.
+    for (const { process } of past.running().filter(start => !past.hasBadDisk(start))) {
       // A call that has been granted its lock is at work.
       const granted = past.all('grant', process).map(({ call }) => call)
       const open = [...past.calls.values()].filter(call => call.process === process && call.outcome === undefined)

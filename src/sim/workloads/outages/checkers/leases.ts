@@ -33,7 +33,6 @@ export function* currentHolder(history: OutageHistory): Generator<OutageFinding>
   const writes = history.confirmed('write')
   for (const grant of history.all('grant')) {
     const { process } = grant
-    if (history.scope.isMixed && history.startOf(process).lacksRecovery) continue
     const calledMs = history.calls.get(grant.call)!.atMs
     const arrives = (write: number): boolean =>
       history.all('copy', process).some(copy => copy.atMs >= grant.atMs && copy.writes.includes(write))

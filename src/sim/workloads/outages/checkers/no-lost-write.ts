@@ -70,14 +70,6 @@ function excuseOf(history: OutageHistory, write: Confirmed, read: OutageRecord<'
   if (wasPresumedLost(history, write, read, holders)) return 'write lost after a report of a possible loss'
   const rivals = rivalsOf(history, write, read, holders)
   if (wonBehindPartition(history, write, rivals, holders)) return 'write lost to a group that wrote behind a partition'
-  // A lineage with such a member states no weight, so either side can win a merge.
-  const isUnweighed = ({ process, lacksRecovery, atMs }: OutageRecord<'start'>): boolean =>
-    lacksRecovery && history.stopMs(process) > write.atMs && atMs < read.atMs
-  // Before 0.4, a founder keeps its provisional lineage when it hears a survivor, and later servers establish it.
-  const hasOldFounder = (rival: OutageRecord): boolean =>
-    history.all('start').some(({ process, isOld }) => isOld && process === founderApart(history, rival))
-  if (rivals.some(rival => hasOldFounder(rival) || history.all('start').some(isUnweighed)))
-    return 'write lost beside an older release'
   const keeps = (process: string): boolean =>
     history.stopMs(process) === Infinity &&
     awaitsSilentHost(history, process) &&
@@ -85,7 +77,7 @@ function excuseOf(history: OutageHistory, write: Confirmed, read: OutageRecord<'
       .all('copy', process)
       .every(({ atMs, writes }) => atMs <= holders.get(process)! || writes.includes(write.call))
   // Without logs and a stated size, nothing prevents a second group behind a partition.
-  const isSecondGroup = history.scope.size === 'none' && founderApart(history, read) !== undefined
+  const isSecondGroup = history.scope.size === 'none' && wasFoundedApart(history, read)
   return [...holders.keys()].some(keeps) && isSecondGroup ? KEPT : undefined
 }
 
@@ -115,11 +107,11 @@ function descendants(history: OutageHistory, process: string, fromMs: number): S
   return lineages
 }
 
-/** The founder of the lineage in which this happened, if it began while the network was disturbed. */
-function founderApart(history: OutageHistory, { process, atMs }: OutageRecord): string | undefined {
+/** Whether the lineage in which this happened began while the network was disturbed. */
+function wasFoundedApart(history: OutageHistory, { process, atMs }: OutageRecord): boolean {
   const lineage = history.viewAt(process, atMs)?.lineage
   const first = history.all('view').find(view => view.lineage === lineage)
-  return first && history.wasDisturbed(first.atMs - MEETING_MS, first.atMs) ? first.process : undefined
+  return first !== undefined && history.wasDisturbed(first.atMs - MEETING_MS, first.atMs)
 }
 
 /** The processes that got the write, and when. */

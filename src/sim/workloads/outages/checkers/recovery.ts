@@ -116,8 +116,7 @@ export function vacancyIn(history: OutageHistory): string | undefined {
   if (!hasLogs || size !== 'servers') return undefined
   const running = history.running()
   const disks = running.filter(votes).map(({ disk }) => disk)
-  if (disks.length < servers || running.some(start => start.lacksRecovery || history.hasBadDisk(start)))
-    return undefined
+  if (disks.length < servers || running.some(start => history.hasBadDisk(start))) return undefined
   const ledger = new DiskLedger(history)
   const { newest } = ledger
   if (newest?.seats === undefined) return 'no seats'

@@ -1,11 +1,9 @@
 import { DISK_FAILURE } from '../../../cluster/faults.js'
-import type { StateCall, StateHistory, StateRecord } from '../history.js'
+import type { StateCall, StateHistory } from '../history.js'
 import type { StateFinding } from './checker.js'
 
 /** The group reports a wait after two seconds, and starts counting again when another call becomes the oldest. */
 const SILENCE_MS_MAX = 6_000
-/** A view may still list a member that stopped this long ago. */
-const VIEW_CHANGE_MS = 1_000
 
 /** A call that takes long reports what it waits for. A lock may wait for its holder without a report. */
 export function* noSilentWait(history: StateHistory): Generator<StateFinding> {
@@ -27,10 +25,6 @@ export function* noSilentWait(history: StateHistory): Generator<StateFinding> {
 
 /** Once all hosts run and can reach each other, they form one view with a leader, and every call settles. */
 export function* healing(history: StateHistory): Generator<StateFinding> {
-  for (const reform of history.all('reform'))
-    yield isQuorumLost(history, reform)
-      ? 'reform after a lost quorum'
-      : { process: reform.process, what: 'needed reform in a group that should heal by itself' }
   const stuck = history.all('end').flatMap(({ process }) => {
     const pending = [...history.calls.values()].find(call => call.process === process && call.outcome === undefined)
     return pending === undefined ? [] : { process, what: `still waits for ${history.nameOf(pending.call)}` }
@@ -38,22 +32,6 @@ export function* healing(history: StateHistory): Generator<StateFinding> {
   yield* stuck
   if (stuck.length > 0) return
   for (const { process } of history.all('unsettled')) yield { process, what: 'ends without a common view or a leader' }
-}
-
-/** Without logs, a member waits for an operator if half of the voters of its view have ended, and the group says so. */
-function isQuorumLost(history: StateHistory, reform: StateRecord<'reform'>): boolean {
-  const view = history.viewAt(reform)!
-  const isMeanwhile = ({ atMs }: StateRecord) => atMs >= view.atMs - VIEW_CHANGE_MS && atMs <= reform.atMs
-  const stopped = history
-    .all('stop')
-    .filter(isMeanwhile)
-    .map(({ process }) => process.split('#')[0])
-  const isReported = history.all('waiting').some(report => report.reason === 'no-quorum' && isMeanwhile(report))
-  return (
-    !history.scope.hasLogs &&
-    isReported &&
-    view.voters.filter(name => stopped.includes(name)).length * 2 >= view.voters.length
-  )
 }
 
 /** No member emits `error`, and calls reject only for the documented reasons. */

@@ -10,7 +10,6 @@ export const EXCEPTIONS = [
   'second winner after a loss',
   'lease in another lineage',
   'lease of a paused process',
-  'reform after a lost quorum',
 ] as const
 export type StateException = (typeof EXCEPTIONS)[number]
 

@@ -92,7 +92,7 @@ export function* noStaleOpen(history: StateHistory): Generator<StateFinding> {
 
 /**
  * Whether a member has warned of a loss of the state since that write, or had no need to: an application has closed the
- * state, or a member of an older release has run, which forgets a state with its last holder.
+ * state.
  */
 function isLossKnown(history: StateHistory, write: StateCall, opened: StateRecord<'copy'>): boolean {
   const isBetween = ({ atMs }: StateRecord): boolean => atMs >= write.atMs && atMs <= opened.atMs
@@ -100,8 +100,7 @@ function isLossKnown(history: StateHistory, write: StateCall, opened: StateRecor
     code === 'TUTTI_STATE_LOST' && text.includes(`state ${opened.state} `)
   return (
     history.all('warning').filter(isBetween).some(isReport) ||
-    history.all('close').some(close => close.state === opened.state && isBetween(close)) ||
-    history.all('start').some(({ role, process }) => role === 'old release' && history.stopMs(process) > write.atMs)
+    history.all('close').some(close => close.state === opened.state && isBetween(close))
   )
 }
 

@@ -77,10 +77,10 @@ function excuseOf(
 
 /**
  * Whether the lineage that confirmed a write was entitled to: it had had the expected members, or a survivor had
- * continued it from another one. An excluded member of an older release forgets its `expect`.
+ * continued it from another one.
  */
 function wasEstablished(history: StateHistory, { outcome }: StateCall): boolean {
-  const { isMixed, options } = history.scope
+  const { options } = history.scope
   const views = history.all('view').filter(({ lineage }) => lineage === history.lineageAt(outcome!))
   const proves = (view: StateRecord<'view'>): boolean => {
     const before = history.all('view', view.process).findLast(({ atMs }) => atMs < view.atMs)
@@ -88,7 +88,7 @@ function wasEstablished(history: StateHistory, { outcome }: StateCall): boolean 
     const isContinued = before?.lineage !== view.lineage && (size === 1 || before?.id === view.id - 1)
     return isContinued || size >= (options?.expect ?? 1)
   }
-  return isMixed === true || views.some(view => view.atMs <= outcome!.atMs && proves(view))
+  return views.some(view => view.atMs <= outcome!.atMs && proves(view))
 }
 
 /** Whether an operator gave up the state between a write and `atMs`. */
