@@ -26,20 +26,20 @@ describe.each([
   ['standard input', fromInput],
 ])('data from %s', (_, read) => {
   test.each([
-    ['[{"pear":35},{"apple":20}', 'it ends too early, at line 1, column 26'],
-    ['[[1,2],[3', 'it ends too early, at line 1, column 10'],
-    ['["pear","app', 'it ends too early, at line 1, column 13'],
-    ['[\n  {\n    "pear": tr', 'it ends too early, at line 3, column 15'],
-    [' [\r\n\t"pear",\r\n]', 'unexpected "]" at line 3, column 1'],
-    [`${BOM}[ {"pear":35}`, 'it ends too early, at line 1, column 14'],
-    ['[30, 35, 2', 'it ends too early, at line 1, column 11'],
-    ['[{pear:35}]', 'unexpected "p" at line 1, column 3'],
-    ['[{"pear":35}]\n[{"pear":36}]', 'unexpected "[" at line 2, column 1'],
-    ['["two\nlines"]', 'unexpected "\\n" at line 1, column 6'],
-    ['["C:\\users"]', 'unexpected "s" at line 1, column 7'],
-    ['{"pear":35', 'it ends too early, at line 1, column 11'],
-    ['{12345678901234567890:1}', 'unexpected "1" at line 1, column 2'],
-    ['[{"id":12345678901234567890,}]', 'unexpected "}" at line 1, column 29'],
+    ['[{"pear":35},{"apple":20}', 'it ends too early'],
+    ['[[1,2],[3', 'it ends too early'],
+    ['["pear","app', 'it ends too early'],
+    ['[\n  {\n    "pear": tr', 'it ends too early'],
+    [' [\r\n\t"pear",\r\n]', "Unexpected token ']'"],
+    [`${BOM}[ {"pear":35}`, 'it ends too early'],
+    ['[30, 35, 2', 'it ends too early'],
+    ['[{pear:35}]', 'at position 2'],
+    ['[{"pear":35}]\n[{"pear":36}]', 'at position 14'],
+    ['["two\nlines"]', 'at position 5'],
+    ['["C:\\users"]', 'at position 6'],
+    ['{"pear":35', 'it ends too early'],
+    ['{12345678901234567890:1}', 'at position 1'],
+    ['[{"id":12345678901234567890,}]', 'at position 28'],
   ])('%j is refused: %s', async (text, problem) => {
     expect(await refusalOf(read(text))).toContain(problem)
   })
@@ -67,6 +67,12 @@ test('only the refusal of an argument advises quoting for the shell', async () =
   }
 })
 
+test('a refusal escapes the control characters that it quotes', async () => {
+  const message = await refusalOf(dataOf('{"a":\x1b[2J\x9b\u202e\n}'))
+  expect(message).toContain('\\u{1b}[2J')
+  expect(message).not.toMatch(/[\p{Cc}\p{Cf}]/u)
+})
+
 test('an array is refused wherever it is cut', async () => {
   const layouts = fc.constantFrom(0, 2)
   const property = fc.asyncProperty(fc.array(fc.jsonValue()), layouts, fc.nat(), async (array, indent, cut) => {
@@ -88,9 +94,9 @@ test('the commands accept exactly what JSON.parse accepts', async () => {
   await fc.assert(property, { numRuns: 2_000 })
 })
 
-test('the position is found in deep and in long input', { tags: 'slow' }, async () => {
-  expect(await refusalOf(dataOf('['.repeat(1e6)))).toContain('column 1000001')
-  expect(await refusalOf(dataOf(`["${'a\\n'.repeat(1e7)}`))).toContain('column 30000003')
+test('the early end is found in deep and in long input', { tags: 'slow' }, async () => {
+  expect(await refusalOf(dataOf('['.repeat(1e6)))).toContain('ends too early')
+  expect(await refusalOf(dataOf(`["${'a\\n'.repeat(1e7)}`))).toContain('ends too early')
 })
 
 test.each(['pub', 'request'])('tutti %s refuses a broken array before it joins', async command => {
@@ -98,6 +104,6 @@ test.each(['pub', 'request'])('tutti %s refuses a broken array before it joins',
   expect(await runHere(command, 'shop', 'prices', '[{"pear":35}', ...where)).toEqual({
     code: 2,
     stdout: '',
-    stderr: expect.stringMatching(/^tutti: .* line 1, column 13\. .*\(ERR_TUTTI_OPTION\)\n$/),
+    stderr: expect.stringMatching(/^tutti: .* it ends too early\. .*\(ERR_TUTTI_OPTION\)\n$/),
   })
 })

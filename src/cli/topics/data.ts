@@ -1,6 +1,5 @@
 import { TuttiError } from 'tutti'
 import { parseJson } from '../json.js'
-import { syntaxErrorIn } from './json-syntax.js'
 
 export const DATA_HELP = 'JSON, or any other text as a string; - reads it from standard input'
 
@@ -12,6 +11,9 @@ const ARGUMENT_ADVICE =
 const INPUT_ADVICE = 'To send the data as text, write it as a JSON string, as `jq -Rs .` does'
 /** An object, or an array that begins with an object, an array or a string. Text such as `[INFO] ready` is neither. */
 const JSON_BEGIN = /^\s*(?:\{|\[\s*[{["])/
+const ENDS_EARLY = 'it ends too early'
+/** The end of those messages of `JSON.parse` that do not quote the text. Node.js 20 gives no line. */
+const POSITION = / at position (\d+)(?: \(line \d+ column \d+\))?$/
 
 /** The value that an argument stands for. @throws TuttiError if it is broken JSON, or if the input is not text */
 export async function dataOf(argument: string): Promise<unknown> {
@@ -19,19 +21,25 @@ export async function dataOf(argument: string): Promise<unknown> {
   const text = isInput ? textOf(await readInput()) : argument
   // `"$(cat FILE)"` keeps the file's byte order mark.
   const json = text.replace(/^\ufeff/, '')
-  const offset = syntaxErrorIn(json)
-  if (offset === undefined) return parseJson(json)
-  const isCutArray = offset === json.length && json.trimStart().startsWith('[')
+  const mistake = mistakeIn(json)
+  if (mistake === undefined) return parseJson(json)
+  const isCutArray = mistake === ENDS_EARLY && json.trimStart().startsWith('[')
   if (!isCutArray && !JSON_BEGIN.test(json)) return text
-  const problem = `the data begins like JSON, but is not valid: ${mistakeAt(json, offset)}`
+  const problem = `the data begins like JSON, but is not valid: ${mistake}`
   throw new TuttiError('ERR_TUTTI_OPTION', `${problem}. ${isInput ? INPUT_ADVICE : ARGUMENT_ADVICE}`)
 }
 
-function mistakeAt(json: string, offset: number): string {
-  const lines = json.slice(0, offset).split('\n')
-  const position = `at line ${lines.length}, column ${lines.at(-1)!.length + 1}`
-  if (offset === json.length) return `it ends too early, ${position}`
-  return `unexpected ${JSON.stringify(String.fromCodePoint(json.codePointAt(offset)!))} ${position}`
+/** Undefined for valid JSON. */
+function mistakeIn(json: string): string | undefined {
+  try {
+    JSON.parse(json)
+    return undefined
+  } catch (error) {
+    const { message } = error as SyntaxError
+    if (message.startsWith('Unexpected end') || Number(POSITION.exec(message)?.[1]) === json.length) return ENDS_EARLY
+    // The message may quote the text, which must not control the terminal.
+    return message.replace(/[\p{Cc}\p{Cf}]/gu, character => `\\u{${character.codePointAt(0)!.toString(16)}}`)
+  }
 }
 
 async function readInput(): Promise<Buffer> {
