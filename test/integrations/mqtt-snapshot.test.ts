@@ -74,10 +74,6 @@ test.each([
   expect(restored.memory).toEqual(new BrokerState().memory)
 })
 
-test('a small saving leaves the snapshot readable for earlier releases', () => {
-  expect(compactSnapshot(queues(String))).toBeUndefined()
-})
-
 test('a reference to an unknown message is refused', () => {
   const sessions = new Map([['a', { subscriptions: new Map(), outgoing: [[0]], incoming: new Set() }]])
   expect(() => decode([pack([sessions, new Map(), new Map()])], 100)).toThrow('unknown message')

@@ -6,16 +6,12 @@ const SESSION_BYTES = 600
 const SUBSCRIPTION_BYTES = 500
 const PACKET_BYTES = 400
 const PLACE_IN_QUEUE_BYTES = 12
-/** About what a packet takes in a snapshot, besides its topic and its payload. */
-const PACKED_BYTES = 100
 
 /** 1 for what is added, and -1 for what is removed. */
 type Times = 1 | -1
 
 /** The memory that the brokers' state takes. A message counts once, however many queues have it. */
 export class BrokerSize extends StateSize {
-  /** About how much larger a snapshot is if it repeats each message for each queue. */
-  repeatedBytes = 0
   /** By message: its number of places in queues. */
   readonly #places = new Map<PacketId, number>()
 
@@ -41,7 +37,6 @@ export class BrokerSize extends StateSize {
     else this.#places.set(message, after)
     this.heapBytes += times * PLACE_IN_QUEUE_BYTES
     if (before === 0 || after === 0) this.countPacket(message, times)
-    else this.repeatedBytes += times * (PACKED_BYTES + lengthOf(message.topic) + lengthOf(message.payload))
   }
 }
 

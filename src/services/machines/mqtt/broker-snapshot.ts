@@ -16,17 +16,13 @@ import type { MqttSubscriber } from './broker-state.js'
 import { BrokerState, type Capture, type Session, type Tables, TOPIC_FILTERS } from './broker-state.js'
 import { originalOf, type PacketId, withMessageId } from './packet.js'
 
-/** A compact snapshot keeps earlier releases from opening the log. A smaller saving is not worth that. */
-const SAVED_BYTES_MIN = 65_536
-
 type Reference = [packet: number, messageId?: number]
 type PacketEncoder = (queued: PacketId) => PacketId | Reference
 
-/** The snapshot that every release can read. */
+/** Repeats each message in every queue that has it. */
 export const snapshotBroker = (state: BrokerState): Iterable<Uint8Array> => partsOf(state, () => queued => queued)
 
-export const compactSnapshot = (state: BrokerState): Iterable<Uint8Array> | undefined =>
-  state.memory.repeatedBytes < SAVED_BYTES_MIN ? undefined : partsOf(state, referringEncoder)
+export const compactSnapshot = (state: BrokerState): Iterable<Uint8Array> => partsOf(state, referringEncoder)
 
 function referringEncoder(): PacketEncoder {
   const numbers = new Map<PacketId, number>()
