@@ -1,8 +1,7 @@
 import type { MemberReport, ReportedSeat } from './types.js'
 
-/** Whether the member is part of a group that continues by itself. An older release says only why it cannot send. */
-export const hasQuorum = ({ standing, place, waiting }: MemberReport): boolean =>
-  standing?.hasQuorum ?? (place !== null && waiting?.reason !== 'no-quorum')
+/** Whether the member is part of a group that continues by itself. */
+export const hasQuorum = ({ standing }: MemberReport): boolean => standing?.hasQuorum ?? false
 
 export interface SeatInfo extends Pick<ReportedSeat, 'id' | 'name' | 'isFormer'> {
   /** 'receiving' means that its member is receiving the log, and 'waiting' that it has no view with a quorum. */

@@ -1,6 +1,6 @@
 // JSON with exact integers. Other languages write 64-bit ids as JSON numbers, which `JSON.parse` rounds.
 //
-// Such an integer is kept as `{ $integer: bigint }`. Every release can store and decode that object, and no JSON text
+// Such an integer is kept as `{ $integer: bigint }`. Every member can store and decode that object, and no JSON text
 // can produce it by accident. A bare bigint would not do, because those are printed as strings.
 import { randomUUID } from 'node:crypto'
 

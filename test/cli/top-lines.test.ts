@@ -29,8 +29,7 @@ const members = [
     limitedBy: 'network',
   }),
   member('idle', 1, { bytesPerSecond: 0, roundTripMs: null, limitedBy: null }),
-  member('older', 2, null),
-  member('silent', 3),
+  member('silent', 2),
 ]
 const overview: Overview = {
   group: 'orders',
@@ -44,11 +43,10 @@ test.each([80, 100, 116, 120])('top shows how each member sends, within %i colum
   const lines = linesOf(overview, width).map(line => stripVTControlCharacters(line))
   expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(width)
   const at = lines.findIndex(line => line.includes('limited by'))
-  expect(lines.slice(at, at + 5).map(line => line.split(/ {2,}/).slice(-3))).toEqual([
+  expect(lines.slice(at, at + 4).map(line => line.split(/ {2,}/).slice(-3))).toEqual([
     ['send rate', 'round trip', 'limited by'],
     ['11.8 MB', '4.26 ms', 'network'],
     ['0 B', '-', '-'],
-    ['?', '?', '?'],
     ['-', '-', '-'],
   ])
   expect(lines[at].includes('delivered')).toBe(width >= 116)

@@ -18,7 +18,7 @@ export type RepeatMeta = {
   readonly skip: readonly string[]
 }
 
-/** Undefined for the stream of a program, or of release 0.3. */
+/** Undefined for the stream of a program. */
 export function repeatMetaOf({ transfer, skip }: StreamMeta): RepeatMeta | undefined {
   return typeof transfer === 'string' && Array.isArray(skip) ? { transfer, skip } : undefined
 }
@@ -31,7 +31,7 @@ export type OfferMeta = {
   readonly timeoutMs: number
 }
 
-/** Undefined for the stream of a program, or of a release up to 0.6. */
+/** Undefined for the stream of a program. */
 export function offerMetaOf({ offer, timeoutMs }: StreamMeta): OfferMeta | undefined {
   return typeof offer === 'number' && typeof timeoutMs === 'number' && timeoutMs > 0 ? { offer, timeoutMs } : undefined
 }

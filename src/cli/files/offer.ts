@@ -9,8 +9,8 @@ const NOTICE_MS = 2_000
 /**
  * One stream of `tutti send`, whose bytes flow only while a receiver needs them.
  *
- * `tutti receive` says whether it needs them, and fails its stream if its disk hangs. Programs and releases up to 0.6
- * do neither. So they need the bytes as long as they read, and the sender drops those that hold the stream up.
+ * `tutti receive` says whether it needs them, and fails its stream if its disk hangs. Other programs do neither.
+ * So they need the bytes as long as they read, and the sender drops those that hold the stream up.
  */
 export class Offer {
   /** The receivers for which the stream no longer waits, each with the reason. */

@@ -6,7 +6,7 @@ import type { Group, Member } from 'tutti'
 export const SENDER = { tutti: 'send' }
 export const isSender = ({ meta }: Member): boolean => meta?.tutti === SENDER.tutti
 
-/** The metadata of the members of `tutti receive`. Releases up to 0.6 lack it, so it is the feature flag of offers. */
+/** The metadata of the members of `tutti receive`. Other programs lack it, and do not answer offers. */
 export const RECEIVER = { tutti: 'receive' }
 export const answersOffers = ({ meta }: Member): boolean => meta?.tutti === RECEIVER.tutti
 
@@ -29,7 +29,7 @@ export function answerWithIncarnations(group: Group, incarnations: string[]): vo
   group.channel(CHANNEL).on('request', request => request.reply(incarnations.join()))
 }
 
-/** The incarnations that the member's process has had. None if it does not say, as a program or release 0.3. */
+/** The incarnations that the member's process has had. None unless it runs `tutti receive`. */
 export const incarnationsOf = (group: Group, member: Member): Promise<string[]> =>
   group
     .channel(CHANNEL)

@@ -31,12 +31,6 @@ export async function backupSources(operator: Operator, from?: string): Promise<
   const considered = running.filter(({ name }) => from === undefined || name === from)
   if (considered.length === 0) throw new TuttiError('ERR_TUTTI_NOT_MEMBER', `no member '${from}' of ${group} answers`)
   const sources = considered.filter(({ standing }) => standing?.history?.isLogged)
-  const older = considered.find(({ standing }) => standing === null)
-  if (sources.length === 0 && older !== undefined)
-    throw new TuttiError(
-      'ERR_TUTTI_VERSION',
-      `${older.name} runs tutti ${older.version}, which sends no backups: ${stopped}`,
-    )
   if (sources.length === 0)
     throw new TuttiError('ERR_TUTTI_OPTION', `${from ?? group} keeps no log, and a backup is a copy of a log`)
   // A member without a vote may still be receiving the log.

@@ -51,11 +51,18 @@ export class Operator {
 
   /**
    * Like `survey`, but leaves out Byzantine members.
-   * @throws TuttiError if no other member answers
+   * @throws TuttiError if no other member answers, or if one does not report its standing
    */
   async find(isEnough?: (reports: readonly MemberReport[]) => boolean): Promise<MemberReport[]> {
     const all = await this.survey(isEnough)
     const reports = all.filter(({ health }) => health === undefined)
+    // Without its standing, nobody can tell whether that member has a quorum or the newest history.
+    const old = reports.find(({ standing }) => standing === null)
+    if (old !== undefined)
+      throw new TuttiError(
+        'ERR_TUTTI_VERSION',
+        `${old.name} runs tutti ${old.version}, which is too old: stop or upgrade it`,
+      )
     if (reports.length > 0) return reports
     if (all.length > 0)
       throw new TuttiError(

@@ -40,7 +40,6 @@ export async function planReform(operator: Operator, from?: string): Promise<Ref
   checkOneGroup(group, reports)
   if (running.length > 0) throw stillRunning(group, running[0])
   const survivors = reports.filter((report): report is Survivor => report.standing?.history != null).sort(byMerit)
-  const older = reports.filter(({ standing, voter }) => standing === null && voter !== false)
   const candidates = from === undefined ? survivors : survivors.filter(({ name }) => name === from)
   if (candidates.length === 0) throw noFounder(group, reports, from)
   const [founder] = candidates
@@ -50,7 +49,7 @@ export async function planReform(operator: Operator, from?: string): Promise<Ref
     const problem = `${founder.name} and ${apart.name} have histories that cannot be compared`
     throw new TuttiError('ERR_TUTTI_LINEAGE', `${problem}: choose one with --from MEMBER`)
   }
-  const ahead = [...survivors.filter(other => isApart(other) || compareHistories(other, founder) > 0), ...older]
+  const ahead = survivors.filter(other => isApart(other) || compareHistories(other, founder) > 0)
   return { founder, reports, missing: silentIn(reports), ahead: ahead.map(({ name }) => name) }
 }
 
@@ -118,12 +117,6 @@ const changed = (group: string): TuttiError =>
 function noFounder(group: string, reports: readonly MemberReport[], from: string | undefined): TuttiError {
   const considered = reports.filter(({ name }) => from === undefined || name === from)
   if (considered.length === 0) return new TuttiError('ERR_TUTTI_NOT_MEMBER', `no member '${from}' of ${group} answers`)
-  const older = considered.find(({ standing }) => standing === null)
-  if (older !== undefined) {
-    const remedy = 'call `group.reform()` there, or stop it and run `tutti log DIR --reform`'
-    const problem = `${older.name} runs tutti ${older.version}, which accepts no instructions`
-    return new TuttiError('ERR_TUTTI_VERSION', `${problem}: ${remedy}`)
-  }
   const names = considered.map(({ name }) => name).join(', ')
   const remedy = 'start a member that has been a voter, or restore a backup'
   return new TuttiError(

@@ -57,10 +57,6 @@ function targetIn(reports: readonly MemberReport[], name: string, group: string)
   const listing = reports.filter(report => viewOf(report).includes(name))
   // A joiner with the same name may be waiting for the silent member to be excluded.
   const target = namesakes.find(hasQuorum) ?? namesakes.find(({ place }) => place !== null || listing.length === 0)
-  if (target?.standing === null) {
-    const problem = `${name} runs tutti ${target.version}, which cannot be told to leave and would rejoin at once`
-    throw new TuttiError('ERR_TUTTI_VERSION', `${problem}: stop its process`)
-  }
   if (target !== undefined) return target
   if (!reports.some(hasQuorum)) throw withoutQuorum(name, group)
   if (!listing.some(hasQuorum)) {
@@ -69,8 +65,8 @@ function targetIn(reports: readonly MemberReport[], name: string, group: string)
     throw new TuttiError('ERR_TUTTI_NOT_MEMBER', `${group} has no member '${name}': ${known}`)
   }
   if (excluderIn(reports, name) !== undefined) return undefined
-  const problem = `${name} does not answer, and no voter runs a release that accepts instructions`
-  throw new TuttiError('ERR_TUTTI_VERSION', `${problem}: the group excludes it after its failure timeout`)
+  const problem = `${name} does not answer, and neither does a voter that could exclude it`
+  throw new TuttiError('ERR_TUTTI_NETWORK', `${problem}: the group excludes it after its failure timeout`)
 }
 
 /** A voter that can have the member excluded. */

@@ -27,9 +27,8 @@ export function silentIn(reports: readonly MemberReport[]): string[] {
 }
 
 /** The position of the member in the group's history, in words. */
-export function historyText({ standing, version }: MemberReport): string {
-  if (standing === null) return `unknown (tutti ${version})`
-  if (standing.history === null) return 'nothing'
+export function historyText({ standing }: MemberReport): string {
+  if (standing?.history == null) return 'nothing'
   const { view, index } = standing.history
   return view === 0 ? 'an outdated state' : `view ${view}, message ${index}`
 }

@@ -16,10 +16,9 @@ const rateColumn = (heading: string, counter: ReportedCounter): Column => ({
   cell: ({ rates }) => figure(rates?.[counter]),
 })
 
-/** A release that does not report how it sends gets a question mark. */
 const sendingColumn = (heading: string, text: (sending: Sending) => string): Column => ({
   heading,
-  cell: ({ report }) => (report === undefined ? '-' : report.sending === null ? '?' : text(report.sending)),
+  cell: ({ report }) => (report?.sending ? text(report.sending) : '-'),
 })
 
 const RATES: readonly Column[] = [

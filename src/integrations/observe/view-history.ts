@@ -9,9 +9,7 @@ export interface PastView {
   readonly size: number
   /** When the view began, by the observer's `Date.now()`. If `cause` is null, this is when it was first reported. */
   readonly atMs: number
-  /**
-   * Null if no member has reported the cause, because they run release 0.2 or earlier, or all joined with this view.
-   */
+  /** Null if no member has reported the cause, because all of them joined with this view. */
   readonly cause: ViewCause | null
   /** The cause in words. */
   readonly text: string
