@@ -72,7 +72,7 @@ export type ObserverOptions = Pick<
   'interface' | 'address' | 'port' | 'ttl' | 'peers' | 'secret' | 'plaintext'
 >
 
-/** Opens an observer of the group with the name `group`. It accepts all options of `join`, so one object serves both. */
+/** Opens an observer of the group with the name `group`. It accepts all options of `join`. */
 export async function openObserver(group: string, options: ObserverOptions = {}): Promise<Observer> {
   const checked = checkOptions(group, options, 'observer', defaultAddress)
   warnOfEmptyPeers(checked)

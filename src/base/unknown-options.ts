@@ -10,8 +10,8 @@ const NAME_CHARS_MAX = 64
 /**
  * @param call  as the user writes it, such as `map.set`
  * @param known  empty for a call that takes no options
- * @throws TuttiError ERR_TUTTI_OPTION unless `options` is undefined or an object with known keys. An instance of a class
- *   may have other keys, because it has fields of its own besides the options that it implements.
+ * @throws TuttiError ERR_TUTTI_OPTION unless `options` is undefined or an object with known keys. An instance of a
+ *   class may have other keys, because it has fields of its own besides the options that it implements.
  */
 export function rejectUnknownOptions(call: string, options: unknown, known: ReadonlySet<string>): void {
   if (options === undefined) return

@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events'
 import { isIP } from 'node:net'
 import { AsyncScope } from '../base/async-scope.js'
 import { notConstructible } from '../base/errors.js'
+import { emitWarning } from '../base/input/warnings.js'
 import type { ClockPort, NetworkPort, Ports, RandomPort } from '../base/ports.js'
 import type { Endpoint, MemberReport } from '../base/types.js'
 import type { Keyring } from '../protocol/seal/keyring.js'
@@ -66,10 +67,10 @@ export class Observer extends EventEmitter<ObserverEvents> {
     this.#clock = clock
     this.#random = random
     const difference = invisibleDifference(group)
-    if (difference !== undefined) process.emitWarning(difference, { type: 'TuttiWarning', code: 'TUTTI_GROUP_NAME' })
+    if (difference !== undefined) emitWarning('TUTTI_GROUP_NAME', difference)
     this.#groupTag = groupTagFor(group)
     this.#nameCheck = nameCheckFor(group)
-    const mismatches = new Mismatches(clock, (code, text) => process.emitWarning(text, { type: 'TuttiWarning', code }))
+    const mismatches = new Mismatches(clock, emitWarning)
     this.#mismatches = mismatches
     this.#network = keyring ? new SealedNetwork(network, { group, keyring, cipher, clock, mismatches }) : network
     this.#requestBytes = CONTROL_BYTES_MAX - (keyring ? SEAL_BYTES : 0)

@@ -3,7 +3,7 @@ import { type Channel, type Message as Delivered, type Group, pack, TuttiError, 
 import { bound } from '../base/async-scope.js'
 import { warnOfForeignGroup } from '../base/foreign-group.js'
 import { Persistence } from './mqtt/persistence.js'
-import { type ReportFailure, reporter } from './reporter.js'
+import { type ReportFailure, reporter, warnOfFailure } from './reporter.js'
 
 type Options = NonNullable<Parameters<typeof mqemitter>[0]>
 type Callback = (error?: Error) => void
@@ -51,7 +51,7 @@ export class MQEmitterTutti extends LocalEmitter {
     }
     // If the group has already joined, add the listener synchronously, so that no message is missed.
     this.#channel = 'then' in group ? group.then(open) : Promise.resolve(open(group))
-    this.#channel.catch(process.emitWarning)
+    this.#channel.catch(error => warnOfFailure(group, `the emitter ${name} cannot open`, error))
   }
 
   /**
@@ -112,8 +112,6 @@ export class MQEmitterTutti extends LocalEmitter {
       callback?.(error)
     }
     try {
-      // Members of release 0.1 do not check topics before sending.
-      this.#checkTopic(message)
       super.emit(message, done)
     } catch (error) {
       if (waiting) done(error as Error)

@@ -14,7 +14,7 @@ import {
   WindowRules,
   windowsMachine,
 } from '../services/machines/rate-limit.js'
-import { hasCode, isLost, type ReportFailure, reporter } from './reporter.js'
+import { hasCode, isLost, type ReportFailure, reporter, warnOfFailure } from './reporter.js'
 
 /** How long a server collects hits before it sends them to the others. */
 const INTERVAL_MS = 20
@@ -56,7 +56,7 @@ export class TuttiStore {
     this.prefix = name
     this.#report = reporter(group)
     this.#opening = this.#open(group)
-    this.#opening.catch(process.emitWarning)
+    this.#opening.catch(error => warnOfFailure(group, `rate limit ${name} is not shared`, error))
   }
 
   /** Called by `express-rate-limit`. */
@@ -187,7 +187,7 @@ export class TuttiStore {
 
 /**
  * Normalises a key, because a `keyGenerator` may return any value from a request, or none. The result is short, and
- * every release decodes it unchanged.
+ * the others decode it unchanged.
  */
 function keyOf(key: unknown): LimitKey {
   if (typeof key === 'number') return key

@@ -34,5 +34,5 @@ export function report(group: Group, what: string, cause: unknown): void {
   if (group.signal.aborted) return
   const error = stateError(what, cause)
   if (group.listenerCount('error') > 0) group.emit('error', error)
-  else process.emitWarning(`group ${group.name}: ${error.message}`, { type: 'TuttiWarning', code: error.code })
+  else group.internals.warn(error.code, error.message)
 }

@@ -65,7 +65,7 @@ describe('a topic bus', () => {
     const error = new Error('no such interface')
     const failed = new TopicBus(Promise.reject(error))
     await expect(failed.publish('news', 1)).rejects.toBe(error)
-    await expect.poll(() => warningsOf('Error')).toEqual([error.message])
+    await expect.poll(() => warningsOf('ERR_TUTTI_OPTION')).toEqual([`the bus cannot open: ${error.message}`])
   })
 
   test('reports a subscriber that throws, and calls the others', async () => {

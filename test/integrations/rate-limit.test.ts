@@ -156,7 +156,7 @@ describe('the store', () => {
   })
 
   test('counts alone after the member has left, or if it cannot join', { tags: 'slow' }, async () => {
-    allowWarnings('Error')
+    allowWarnings('ERR_TUTTI_OPTION')
     const [a, b] = await membersOf(sim, ['a', 'b'])
     const other = new TuttiStore(b)
     const stores = [new TuttiStore(a), new TuttiStore(Promise.reject(new Error('no such interface')))]

@@ -100,7 +100,7 @@ describe('a subscription', () => {
   })
 
   test('may begin while the member is joining, and throws if that fails', async () => {
-    allowWarnings('Error')
+    allowWarnings('ERR_TUTTI_OPTION')
     const bus = new TopicBus(join('a'))
     const log = read(bus.subscribe('*'))
     await sim.until(Promise.all([bus.publish('x', 1, RETAIN), bus.publish('y', 2), bus.publish('z', 3, RETAIN)]))

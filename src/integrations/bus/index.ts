@@ -7,7 +7,7 @@ import { warnOfForeignGroup } from '../../base/foreign-group.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import { encodeValue, MESSAGE, withWriter } from '../../services/msgpack/index.js'
 import { OPEN_REQUESTS_MAX } from '../../services/requests/limit.js'
-import { hasCode, type ReportFailure, reporter } from '../reporter.js'
+import { hasCode, type ReportFailure, reporter, warn, warnOfFailure } from '../reporter.js'
 import { type BentocacheBus, bentocacheBus } from './bentocache.js'
 import { type CacheableSync, type ChangeFeed, cacheableSync } from './cacheable.js'
 import { type PubSub, pubSub } from './graphql.js'
@@ -92,6 +92,7 @@ export class TopicBus<
   readonly #routes = new Routes()
   readonly #subscriptions = new Set<TopicSubscription>()
   readonly #responders = new Set<TopicResponder>()
+  readonly #group: Group | Promise<Group>
   readonly #report: ReportFailure
   readonly #publisher: TopicPublisher
   readonly #queues: boolean
@@ -134,6 +135,7 @@ export class TopicBus<
     checkBusOptions(options)
     this.#queues = options.queue ?? true
     this.#openRequestsMax = options.openRequestsMax ?? OPEN_REQUESTS_MAX
+    this.#group = group
     this.#report = reporter(group)
     this.#publisher = new TopicPublisher(this.#report)
     if ('then' in group) group.then(joined => this.#open(joined, name)).catch(error => this.#onJoinFailed(error))
@@ -330,7 +332,7 @@ export class TopicBus<
     for (const subscription of this.#subscriptions) subscription.fail(error)
     for (const responder of this.#responders) responder.fail(error)
     this.#joining.resolve()
-    process.emitWarning(error)
+    warnOfFailure(this.#group, 'the bus cannot open', error)
   }
 
   /** Undefined until the member has joined. */
@@ -408,6 +410,6 @@ export class TopicBus<
     const text =
       `a callback receives only the literal topic ${inspect(topic)}, because it is passed without options. ` +
       `To match the pattern, write bus.subscribe(${inspect(topic)}, { callback: ({ topic, data }) => { ... } })`
-    process.emitWarning(text, { type: 'TuttiWarning', code: 'TUTTI_LITERAL_TOPIC' })
+    warn(this.#group, 'TUTTI_LITERAL_TOPIC', text)
   }
 }

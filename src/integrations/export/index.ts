@@ -7,6 +7,7 @@ import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
 import { APPROXIMATE, EXPORT_PREFIX, FOLLOWS } from '../../services/machines/contract.js'
 import { channelTag } from '../../wire/channel-tags.js'
+import { warn } from '../reporter.js'
 import { listenTo } from '../shared-listeners.js'
 import { ExportBacklog, type Exported } from './backlog.js'
 import type { ExportStream } from './stream.js'
@@ -284,7 +285,7 @@ export class Export extends EventEmitter<ExportEvents> {
     if (this.#failure === error.message) return
     this.#failure = error.message
     if (!this.emit('failed', error))
-      process.emitWarning(`export to ${this.#stream.name}: ${error.message}`, 'TuttiWarning')
+      warn(this.#group, 'TUTTI_EXPORT_FAILED', `export to ${this.#stream.name}: ${error.message}`)
   }
 }
 

@@ -1,5 +1,6 @@
 import type { DiskFault, Group, MemberReport, RequestStats, Sending, SendLimit, Stats, UnreadStats } from 'tutti'
 import { warnOfForeignGroup } from '../../base/foreign-group.js'
+import { warnOfFailure } from '../reporter.js'
 
 /** What one scrape reads from a member. Both parts can be costly, because they list every reader that is behind. */
 interface Sample {
@@ -392,7 +393,6 @@ function whenJoined(group: Group | Promise<Group>, add: (group: Group) => void):
     watchBlocks(member)
     add(member)
   }
-  if ('then' in group)
-    group.then(begin, (error: Error) => process.emitWarning(`no metrics of a group: ${error.message}`))
+  if ('then' in group) group.then(begin, error => warnOfFailure(undefined, 'no metrics of a group', error))
   else begin(group)
 }

@@ -1,4 +1,5 @@
 import pg from 'pg'
+import { emitWarning } from '../../base/input/warnings.js'
 import type { Connections } from './connections.js'
 import { gidOf } from './identifiers.js'
 import type { Schema } from './schema.js'
@@ -32,7 +33,7 @@ export class Pruner {
       (error: Error) => {
         if (this.#connections.isClosed || ++this.#failures !== FAILURES_MAX) return
         const problem = `tutti_aborted and tutti_committed grow, because their old rows cannot be deleted: ${error.message}`
-        process.emitWarning(problem, { code: 'TUTTI_PRUNING' })
+        emitWarning('TUTTI_PRUNING', problem)
       },
     )
   }

@@ -1,5 +1,6 @@
 import pg from 'pg'
 import { TuttiError } from 'tutti'
+import { emitWarning } from '../../base/input/warnings.js'
 import { type Connections, codeOf } from './connections.js'
 import { lockOf } from './identifiers.js'
 
@@ -36,11 +37,12 @@ export async function inspect(connections: Connections): Promise<Schema> {
   const aborted = await tableOf(connections, 'tutti_aborted', ['SELECT', 'INSERT', 'UPDATE', 'DELETE'])
   if (aborted === undefined) throw new TuttiError('ERR_TUTTI_OPTION', cannotCreate('tutti_aborted'))
   const committed = await tableOf(connections, 'tutti_committed', ['SELECT', 'INSERT', 'DELETE'])
-  // An administrator who has prepared the database for 0.2 has created only the first table.
+  // An administrator may have created only the first table.
   if (committed === undefined)
-    process.emitWarning(`lost prepared parts cannot be detected, because ${cannotCreate('tutti_committed')}`, {
-      code: 'TUTTI_NO_MARKERS',
-    })
+    emitWarning(
+      'TUTTI_NO_MARKERS',
+      `lost prepared parts cannot be detected, because ${cannotCreate('tutti_committed')}`,
+    )
   // Some hosted servers deny this function. Databases with the same name on such servers then share a queue.
   const system = await connections.run('SELECT system_identifier::text FROM pg_control_system()', [
     INSUFFICIENT_PRIVILEGE,

@@ -15,7 +15,7 @@ import { HistoryEntry } from '../../services/machines/socket.io/entry.js'
 import type { CommandHistory } from '../../services/machines/socket.io/history.js'
 import { historyMachine } from '../../services/machines/socket.io/machine.js'
 import { watchOutages } from '../outages.js'
-import { isLost } from '../reporter.js'
+import { isLost, warnOfFailure } from '../reporter.js'
 import { watchForStall } from '../stall.js'
 import { CommandQueue, type EncodedCommand } from './command-queue.js'
 import { FifoRoute } from './fifo-route.js'
@@ -186,7 +186,7 @@ export class ServerCluster {
     else if (this.#fifo === undefined) return this.#queue.add(bytes, isKept, done)
     else {
       this.#fifo.send(bytes)
-      // Servers without the option, and those of release 0.1, read only the total order.
+      // Servers without the option read only the total order.
       if (!this.#isReady || !this.#fifo.reaches(this.#history!.servers))
         this.#queue.add(encodeCommand({ ...decodeCommand(bytes)!, isCopy: true }), isKept)
     }
@@ -454,7 +454,7 @@ export class ServerCluster {
     if (this.#reportedAtMs.has(kind)) return
     this.#reportedAtMs.set(kind, nowMs)
     if (error instanceof TuttiError && this.#group?.listenerCount('error')) this.#group.emit('error', error)
-    else process.emitWarning(error as Error)
+    else warnOfFailure(this.#group, 'the Socket.IO adapter', error)
   }
 }
 

@@ -240,5 +240,5 @@ test('clients and callers receive the error of a server that cannot join', async
   const refused = new Promise<Error>(resolve => socket.on('connect_error', resolve))
   await expect(io.fetchSockets()).rejects.toThrow('no network')
   expect((await refused).message).toBe('no network')
-  expect(await warningsOf('Error')).toContain('no network')
+  expect(await warningsOf('ERR_TUTTI_OPTION')).toContain('the Socket.IO adapter: no network')
 })

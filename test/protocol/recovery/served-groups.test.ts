@@ -123,7 +123,7 @@ test('once witnesses have all seats, they discard the state that the messages ha
 })
 
 test('a custom state and an export are refused at once, also while a server is absent', async () => {
-  allowWarnings('TuttiWarning')
+  allowWarnings('TUTTI_EXPORT_FAILED')
   const world = new ServedWorld()
   const [a] = await world.serve()
   await world.until(a.group.leave())

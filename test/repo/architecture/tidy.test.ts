@@ -27,6 +27,11 @@ test('only ports use clocks, timers and randomness', () => {
   expect(['Date.now()', 'new Date()', 'new Date(ms)'].map(usesClock)).toEqual([true, true, false])
 })
 
+test('one function emits all process warnings, so that no warning bypasses the logger by accident', () => {
+  const emitters = filesUnder('src').filter(path => /process\.emitWarning\b(?!`)/.test(textOf(path)))
+  expect(emitters).toEqual(['src/base/input/warnings.ts'])
+})
+
 test('no file has open tasks, focused tests or silenced checks', () => {
   const open =
     /\b(TODO|FIXME|XXX)\b|@ts-ignore|@ts-expect-error|biome-ignore(?! format)|\b(it|test|describe)\.(only|todo)\b/
