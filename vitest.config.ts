@@ -40,6 +40,7 @@ const REAL_TIME = [
 
 /** Real-time files that keep all cores busy by themselves. They run last, one at a time. */
 const EXCLUSIVE = [
+  'test/compat/byzantine-upgrade.test.ts',
   'test/compat/rolling-upgrade.test.ts',
   'test/protocol/hostile/attacks.test.ts',
   'test/system/drill/campaign.test.ts',

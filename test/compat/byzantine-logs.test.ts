@@ -5,10 +5,10 @@ import { readdirSync, readFileSync, renameSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type Group, join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { writeKeyPairs } from '../../src/cli/key-files.js'
+import { StateTable } from '../../src/services/byzantine/state-table.js'
 import { loopback, temporaryDirectory, until } from './loopback.js'
-import { buildRelease, hasRelease, ROOT, V0_2, V0_5 } from './release.js'
 
 const NAMES = ['a', 'b', 'c', 'd']
 const ENTRIES = new Map<string, unknown>([
@@ -28,15 +28,15 @@ const SHARED = {
 }
 
 /** Four logs with checkpoints, and the keys that were made for them. */
-const fixtureOf = (format: number | '4-epochs') => `${ROOT}test/compat/format-${format}.tar.gz`
+const fixtureOf = (format: number | '4-epochs') => `${import.meta.dirname}/format-${format}.tar.gz`
 
 const membersIn = (dir: string) =>
   Object.fromEntries(NAMES.map(name => [name, readFileSync(`${dir}/keys/${name}.pub`)]))
 
-function start(dir: string, name: string, { port } = loopback(), log = name, open = join) {
+function start(dir: string, name: string, { port } = loopback(), log = name) {
   const members = membersIn(dir)
   const byzantine = { key: readFileSync(`${dir}/keys/${name}.key`), members, checkpointBytes: 65_536 }
-  return open('ledger', {
+  return join('ledger', {
     interface: '127.0.0.1',
     port,
     name,
@@ -60,7 +60,7 @@ test.each([
   [2, ENTRIES],
   [4, new Map([...ENTRIES, ...LARGE])],
   [7, new Map([...ENTRIES, ...LARGE])],
-])('logs of format %i open whole, and can be continued', async (format, entries) => {
+])('logs of format %i open whole, and continue at level 3', async (format, entries) => {
   if (process.env.RECORD_BYZANTINE === String(format)) await record(format, entries)
   const dir = temporaryDirectory()
   execFileSync('tar', ['-xzf', fixtureOf(format), '-C', dir])
@@ -69,22 +69,21 @@ test.each([
     readdirSync(`${dir}/a`)
       .filter(name => name.endsWith('.log'))
       .map(name => readFileSync(`${dir}/a/${name}`)[4])
+  const changes = vi.spyOn(StateTable.prototype, 'change')
+  onTestFinished(() => changes.mockRestore())
+  const levels = () => [...new Set(changes.mock.contexts as StateTable[])].map(({ level }) => level)
   await withMaps(dir, async maps => {
-    // The first writes start the rules of level 3, which earlier releases must refuse.
     do await maps[0].set('new', true)
-    while (!formats().includes(7))
+    while (levels().filter(level => level === 3).length < NAMES.length)
     await until(() => maps.every(map => map.has('new')))
     for (const map of maps) expect(new Map(map)).toEqual(new Map([...entries, ['new', true]]))
   })
+  expect(formats().at(-1)).toBe(7)
 })
 
-test('logs of format 7 have an initial state with shared objects, and 0.5 refuses them', async () => {
+test('logs of format 7 have an initial state with shared objects', async () => {
   const dir = temporaryDirectory()
   execFileSync('tar', ['-xzf', fixtureOf(7), '-C', dir])
-  if (hasRelease(V0_5)) {
-    const older = await import(`${buildRelease(V0_5)}/dist/src/index.js`)
-    await expect(start(dir, 'a', loopback(), 'a', older.join)).rejects.toMatchObject({ code: 'ERR_TUTTI_UNSUPPORTED' })
-  }
   await withMaps(dir, async (_, [group]) => {
     const shared = await group.replicate('shared', { ...SHARED, initial: () => [] })
     await shared.send(2)
@@ -106,13 +105,9 @@ async function replaceKey(dir: string) {
   await Promise.all(groups.map(group => group.leave()))
 }
 
-test('logs with a replaced key open whole, and 0.2 refuses them', async () => {
+test('logs with a replaced key open whole', async () => {
   const dir = temporaryDirectory()
   execFileSync('tar', ['-xzf', fixtureOf('4-epochs'), '-C', dir])
-  if (hasRelease(V0_2)) {
-    const older = await import(`${buildRelease(V0_2)}/dist/src/index.js`)
-    await expect(start(dir, 'a', loopback(), 'a', older.join)).rejects.toMatchObject({ code: 'ERR_TUTTI_UNSUPPORTED' })
-  }
   await withMaps(dir, async maps => {
     await maps[0].set('new', true)
     await until(() => maps.every(map => map.has('new')))
@@ -128,7 +123,7 @@ test('a group whose logs have format 2 replaces a key', async () => {
 
 async function record(format: number, entries: ReadonlyMap<string, unknown>) {
   const dir = temporaryDirectory()
-  execFileSync(process.execPath, [`${ROOT}dist/src/cli/main.js`, 'key', ...NAMES, '--dir', `${dir}/keys`])
+  writeKeyPairs(`${dir}/keys`, NAMES)
   await withMaps(dir, async ([map], groups) => {
     const [shared] = await Promise.all(groups.map(group => group.replicate('shared', SHARED)))
     await shared.send(5)
