@@ -6,6 +6,8 @@ import type { Roster } from './roster.js'
 export interface BlockerSituation {
   readonly roster: Roster
   readonly reachable: readonly ByzantinePeer[]
+  /** The members that are ignored because of their release. */
+  readonly tooOld: readonly string[]
   readonly self: { readonly name: string; readonly isVoter: boolean; readonly isStalled: boolean }
   /** The number of members for which `join` still waits; 0 afterwards. */
   readonly expect: number
@@ -13,16 +15,17 @@ export interface BlockerSituation {
 }
 
 /** Why a member that waits for a decision gets none. */
-export function blockerOf({ roster, reachable, self, expect, primary }: BlockerSituation): Blocker {
+export function blockerOf({ roster, reachable, tooOld, self, expect, primary }: BlockerSituation): Blocker {
   const { names, quorum, size } = roster
   const present = [self, ...reachable.map(({ name, status }) => ({ ...status!, name }))]
   const lacking = (members: typeof present): string[] => names.filter(name => !members.some(each => each.name === name))
   const needed = Math.max(quorum, expect)
   if (present.length < needed) {
     const members = lacking(present)
-    const remedy =
-      `${needed} of the ${size} members must be reachable. ` +
-      `Start ${listed(members)}, or check the keys and the network there`
+    const absent = members.filter(name => !tooOld.includes(name))
+    let remedy = `${needed} of the ${size} members must be reachable`
+    if (tooOld.length > 0) remedy += `. Upgrade ${listed(tooOld)}, whose release of tutti is too old`
+    if (absent.length > 0) remedy += `. Start ${listed(absent)}, or check the keys and the network there`
     return { reason: 'no-quorum', members, remedy }
   }
   const voters = present.filter(({ isVoter }) => isVoter)

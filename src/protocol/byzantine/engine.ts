@@ -21,6 +21,7 @@ import { ByzantineDeparture } from './departure.js'
 import { type ChangeCall, ChangeCalls } from './epochs/change-calls.js'
 import { ByzantineEpoch, type EpochHost } from './epochs/epoch.js'
 import { type Absence, removal } from './epochs/handover.js'
+import { successorOf } from './epochs/succession.js'
 import { HealthMonitor, type OwnState } from './health-monitor.js'
 import { ByzantineJoiner } from './joiner.js'
 import type { Accusation, ByzantineFrame, CheckpointPosition, ListedMember, Succession } from './messages.js'
@@ -117,7 +118,7 @@ export class ByzantineEngine implements MemberEngine {
     // Towards the application.
     this.#blockSender = new BlockSender(session, roster.size)
     this.#publisher = new BatchPublisher(ledger, checkpoints, config, outbox, counters, each => this.#endpointOf(each))
-    this.#joiner = new ByzantineJoiner(ledger, this.#publisher, outbox, nowMs)
+    this.#joiner = new ByzantineJoiner(ledger, this.#publisher, outbox)
     this.#waits = new WaitReporter({ name, isStalled }, this.#blockSender, ledger, outbox, counters)
     this.#meter = new SendMeter(config, counters, outbox.tally, nowMs)
 
@@ -239,7 +240,7 @@ export class ByzantineEngine implements MemberEngine {
     const { roster, handover } = this.#epoch
     if (isSameList(members, this.#ledger.roster.members) && !handover.isBetween) return call.resolve()
     if (handover.isRetired) throw removal(this.#config.group)
-    if (!isSameList(members, roster.members)) handover.check(members)
+    if (!isSameList(members, roster.members)) successorOf(roster, members)
     this.changes.add(members, roster.epoch.number, call)
     this.#announce()
   }
@@ -272,7 +273,7 @@ export class ByzantineEngine implements MemberEngine {
       this.#order(reachable)
       if (this.#isClosed) return
     } while (this.#epoch !== epoch)
-    this.#joiner.tick(epoch, this.#blockSender.decided, reachable, nowMs)
+    this.#joiner.tick(epoch, this.#blockSender.decided, reachable)
     this.#repair(reachable)
     if (nowMs >= this.#announcer.deadlineMs) {
       this.#sendStatus(reachable)
@@ -535,14 +536,9 @@ export class ByzantineEngine implements MemberEngine {
   }
 
   #sendApprovals(reachable: readonly ByzantinePeer[]): void {
-    try {
-      this.#epoch.handover.approve(this.changes.wanted?.members, this.#nowMs)
-    } catch (error) {
-      if (!(error instanceof TuttiError)) throw error
-      this.changes.fail(error)
-    }
+    this.#epoch.handover.approve(this.changes.wanted?.members, this.#nowMs)
     for (const succession of this.#epoch.handover.news(this.#nowMs))
-      for (const peer of reachable) if (peer.status!.level > 0) this.#epoch.send(peer, { succession })
+      for (const peer of reachable) this.#epoch.send(peer, { succession })
   }
 
   get #ownState(): OwnState {

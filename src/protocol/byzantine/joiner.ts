@@ -2,8 +2,6 @@
 
 import type { Outbox } from '../contract/outbox.js'
 import type { ByzantineEpoch } from './epochs/epoch.js'
-import { SUCCESSION_MS } from './epochs/handover.js'
-import { OPENING_LEVEL } from './epochs/upgrade.js'
 import type { CheckpointPosition } from './messages.js'
 import type { ByzantinePeer } from './peers.js'
 import type { BatchPublisher } from './publisher.js'
@@ -22,14 +20,12 @@ export class ByzantineJoiner {
   readonly #outbox: Outbox
   /** The position that this member has read from its log. */
   readonly #recovered: CheckpointPosition
-  readonly #startedMs: number
 
-  constructor(ledger: Ledger, publisher: BatchPublisher, outbox: Outbox, nowMs: number) {
+  constructor(ledger: Ledger, publisher: BatchPublisher, outbox: Outbox) {
     this.#ledger = ledger
     this.#publisher = publisher
     this.#outbox = outbox
     this.#recovered = ledger.position
-    this.#startedMs = nowMs
   }
 
   get hasJoined(): boolean {
@@ -45,24 +41,9 @@ export class ByzantineJoiner {
    * Joins if that is due. A member may vote without the state, but must not join without it (B35).
    * @param decided  the number of this session's blocks that are decided
    */
-  tick(epoch: ByzantineEpoch, decided: number, reachable: readonly ByzantinePeer[], nowMs: number): void {
+  tick(epoch: ByzantineEpoch, decided: number, reachable: readonly ByzantinePeer[]): void {
     if (this.hasJoined || !epoch.agreement.isOpen || this.#ledger.lacksState) return
-    const hasCaughtUp = decided > 0 && 1 + reachable.length >= epoch.expect
-    if (hasCaughtUp || this.#owesCheckpoint(epoch, reachable, nowMs)) this.#join(epoch, decided)
-  }
-
-  /**
-   * The epoch lacks its first checkpoint, which only an application that has joined can fill. Members of 0.3 let no
-   * newcomer vote without it, and a quorum may need the newcomers, so beside them this member joins without a quorum.
-   */
-  #owesCheckpoint({ roster, admission }: ByzantineEpoch, reachable: readonly ByzantinePeer[], nowMs: number): boolean {
-    const { epoch, faultsMax } = roster
-    const { checkpoints, height } = this.#ledger
-    if ((checkpoints.at(-1)?.height ?? 0) >= epoch.base || admission.isStandingBy) return false
-    if (reachable.every(({ status }) => status!.level >= OPENING_LEVEL)) return false
-    const passed = reachable.filter(peer => peer.height > epoch.base)
-    const isBehind = passed.filter(peer => peer.height > height).length > faultsMax
-    return nowMs - this.#startedMs >= SUCCESSION_MS && passed.length >= faultsMax && !isBehind
+    if (decided > 0 && 1 + reachable.length >= epoch.expect) this.#join(epoch, decided)
   }
 
   #join({ setup, rank }: ByzantineEpoch, decided: number): void {

@@ -84,7 +84,6 @@ const status = struct({
   reportsArrivals: flag,
   fillsLink: flag,
   level: count,
-  levelSignature: bytes,
   graphLevelSignature: bytes,
   isStandingBy: flag,
   incumbents: list(id),

@@ -1,6 +1,7 @@
 import type { SignaturePort } from '../../base/ports.js'
 import type { Endpoint } from '../../base/types.js'
 import { isSame } from '../../wire/endpoints.js'
+import { LEVEL } from './epochs/upgrade.js'
 import { PURPOSE } from './equivocation.js'
 import {
   type ByzantineFrame,
@@ -25,6 +26,8 @@ const REPAIR_BYTES_PER_MS = 200_000
 const REPAIR_BURST_BYTES = 8_388_608
 
 export const statusText = (status: Uint8Array): string => `${PURPOSE} status ${digestOf(status)}`
+
+export const isTooOld = ({ level }: ByzantineStatus): boolean => level < LEVEL
 
 export function signStatus(name: string, status: ByzantineStatus, signatures: SignaturePort): SignedStatus {
   const bytes = STATUS.encode(status)
@@ -53,17 +56,15 @@ export class ByzantinePeer {
   mismatch: 'roster' | 'epoch' | 'lineage' | undefined
   /** The peer's latest frames for heights that this member has not reached. */
   early: ByzantineFrame[] = []
-  #isOnLoopback = false
+  /** Congestion control leaves the peer out, because it is on loopback and no link leads to it. */
+  isExempt = false
+  /** When the peer last signed a status of a release that is too old. */
+  tooOldAtMs = Number.NEGATIVE_INFINITY
   #repairedUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(rank: number, name: string) {
     this.rank = rank
     this.name = name
-  }
-
-  /** Whether congestion control leaves the peer out, because its release does not report or no link leads to it. */
-  get isExempt(): boolean {
-    return this.status?.reportsArrivals === false || this.#isOnLoopback
   }
 
   /** Whether the peer has left, or has sent nothing for this group for some time. */
@@ -81,7 +82,7 @@ export class ByzantinePeer {
   /** @param endpoint  the endpoint from which the peer has sent its latest status */
   bind({ address, port }: Endpoint): void {
     this.endpoints = [{ address, port }, ...this.endpoints].slice(0, ENDPOINTS_MAX)
-    this.#isOnLoopback = address.startsWith('127.') || address === '::1'
+    this.isExempt = address.startsWith('127.') || address === '::1'
   }
 
   /** Continues from the same member in the previous epoch. */
@@ -134,6 +135,11 @@ export class Peers {
     return this.all.filter(peer => peer.mismatch === undefined && nowMs - peer.heardAtMs < SILENCE_MS)
   }
 
+  /** The members that are heard only with a release that is too old. */
+  tooOld(nowMs: number): string[] {
+    return this.all.filter(peer => peer.isSilent(nowMs) && nowMs - peer.tooOldAtMs < SILENCE_MS).map(({ name }) => name)
+  }
+
   /** The members whose group differs in that way, if one of them must be honest. */
   dissenters(mismatch: ByzantinePeer['mismatch'], nowMs: number): string[] | undefined {
     const peers = this.all.filter(peer => peer.mismatch === mismatch && nowMs - peer.heardAtMs < SILENCE_MS)
@@ -157,8 +163,8 @@ export class Peers {
   }
 
   /**
-   * Takes a status. Returns 'key' if the status is not signed by the member that it names. The result has no `peer` if
-   * it is signed with this member's own key.
+   * Takes a status. Returns 'key' if the status is not signed by the member that it names, and 'release' if that member
+   * is too old. The result has no `peer` if the status is signed with this member's own key.
    * @param mismatch  how the sender's roster differs from this member's
    */
   hear(
@@ -167,7 +173,7 @@ export class Peers {
     mismatch: ByzantinePeer['mismatch'],
     { lineage, height }: CheckpointPosition,
     nowMs: number,
-  ): { peer: ByzantinePeer | undefined; isNew: boolean } | 'key' {
+  ): { peer: ByzantinePeer | undefined; isNew: boolean } | 'key' | 'release' {
     const peer = this.all.find(({ name }) => name === signed.name)
     const from = { address: status.address, port: status.port }
     if (!this.#roster.names.includes(signed.name)) return 'key'
@@ -176,6 +182,11 @@ export class Peers {
     const isBound = this.at(from) === peer
     const isNew = status.session !== peer.status?.session || !isBound
     for (const each of this.all) each.endpoints = each.endpoints.filter(endpoint => !isSame(endpoint, from))
+    if (isTooOld(status)) {
+      // No member has that endpoint now, so the other packets of the process are dropped too.
+      peer.tooOldAtMs = nowMs
+      return 'release'
+    }
     if (peer.isTakenFor(status, nowMs)) {
       // The process gets this member's status and can catch up, but the previous process still represents the member.
       peer.endpoints = [...peer.endpoints.slice(0, 1), from]

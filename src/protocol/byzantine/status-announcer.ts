@@ -86,10 +86,11 @@ export class StatusAnnouncer {
       isVoter: epoch.isVoting,
       isStalled: this.#own.isStalled(),
       packetBytes: this.#writer.packetBytes,
+      // Members of 0.10 leave a member without this flag out of congestion control.
       reportsArrivals: true,
       fillsLink: epoch.transmitter.fillsLink,
       level: LEVEL,
-      ...upgrade.announce(isStandingBy, nowMs),
+      graphLevelSignature: upgrade.announce(isStandingBy, nowMs),
       isStandingBy,
       incumbents: epoch.peers.incumbents,
       hasLeft: this.#own.isClosed() || epoch.handover.isRetired,

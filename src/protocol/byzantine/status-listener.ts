@@ -5,7 +5,7 @@ import { type Counters, countDrop } from '../contract/counters.js'
 import type { Outbox } from '../contract/outbox.js'
 import type { ByzantineEpoch } from './epochs/epoch.js'
 import { type ByzantineStatus, type SignedStatus, STATUS } from './messages.js'
-import type { ByzantinePeer } from './peers.js'
+import { type ByzantinePeer, isTooOld } from './peers.js'
 import { epochOf } from './roster.js'
 import type { StatusAnnouncer } from './status-announcer.js'
 import type { CheckpointKeeper } from './storage/checkpoint-keeper.js'
@@ -53,12 +53,18 @@ export class StatusListener {
     const { position } = this.#ledger
     const mismatch = handover.judge(status)
     const heard = peers.hear(signed, status, mismatch, position, nowMs)
+    if (heard === 'release') {
+      outbox.events.push({ type: 'mismatch', cause: heard, at: from, name: signed.name })
+      return
+    }
     const peer = heard === 'key' ? undefined : heard.peer
 
     // Another epoch has other keys, so these steps also take a status that no member of this epoch has signed.
-    handover.discovery.hear(signed, status, position.lineage)
-    if (mismatch === 'roster') handover.applicants.hear(signed, status, nowMs)
-    this.#sendMissed(status, peer, from, epoch, nowMs)
+    if (!isTooOld(status)) {
+      handover.discovery.hear(signed, status, position.lineage)
+      if (mismatch === 'roster') handover.applicants.hear(signed, status, nowMs)
+      this.#sendMissed(status, peer, from, epoch, nowMs)
+    }
     const cause = heard === 'key' ? heard : peer?.mismatch
     const isExplained = status.hasLeft || (!isIn(epoch, status) && mismatch !== 'roster')
     if ((cause === 'key' || cause === 'roster') && !isExplained) {
@@ -98,7 +104,7 @@ export class StatusListener {
     if (peer.mismatch !== undefined) {
       const error = epoch.dissent.error(this.#host.hasJoined(), nowMs)
       if (error !== undefined) this.#host.close(error)
-    } else if (isIn(epoch, status)) epoch.setup.upgrade.hear(peer.rank, status)
+    } else if (isIn(epoch, status)) epoch.setup.upgrade.hear(peer.rank, status.graphLevelSignature)
     if (this.#ledger.height === 1 && epoch.admission.wantsHistory(peer))
       epoch.send(peer, { sync: { height: peer.status!.height - 1 } })
     this.#writer.fit(epoch.peers.packetBytes)

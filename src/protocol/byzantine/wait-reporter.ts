@@ -70,6 +70,7 @@ export class WaitReporter {
     const unadmitted = isVoter ? null : admission.blocker(this.#ledger.position, reachable, nowMs)
     if (unadmitted !== null) return unadmitted
     const self = { name: this.#self.name, isVoter, isStalled: this.#self.isStalled() }
-    return blockerOf({ roster, reachable, self, expect: hasJoined ? 0 : epoch.expect, primary })
+    const tooOld = epoch.peers.tooOld(nowMs)
+    return blockerOf({ roster, reachable, tooOld, self, expect: hasJoined ? 0 : epoch.expect, primary })
   }
 }

@@ -75,8 +75,13 @@ export type EngineEvent =
   | { readonly type: 'started-before' }
   /** The Byzantine group has other members than the options list. */
   | { readonly type: 'relisted'; readonly names: readonly string[] }
-  /** The status of another process does not fit this member's Byzantine options. */
-  | { readonly type: 'mismatch'; readonly cause: 'key' | 'roster'; readonly at: Endpoint; readonly name?: string }
+  /** The status of another process does not fit this member's Byzantine options, or its release is too old. */
+  | {
+      readonly type: 'mismatch'
+      readonly cause: 'key' | 'roster' | 'release'
+      readonly at: Endpoint
+      readonly name?: string
+    }
   /** The endpoints of the new view. */
   | {
       readonly type: 'reach'

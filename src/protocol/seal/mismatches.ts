@@ -26,6 +26,7 @@ const BYZANTINE = {
     'Compare the lists of members',
   roster:
     'has a different byzantine.members or other shared options, so it is ignored. Use the same options at all members',
+  release: `runs a release of tutti that is too old, so it is ignored. ${UPGRADE_ADVICE}`,
 }
 const RELEASES = {
   'too old': `runs a release that is too old to share a group with this member. ${UPGRADE_ADVICE}`,

@@ -4,10 +4,8 @@ import type { StateMessage } from './state-table.js'
 
 export type LevelMessage = Extract<StateMessage, readonly [string, Uint8Array]>
 
-/** By the kind of message: the level that it starts. */
+/** By the kind of message: the level that it starts. Only stored history has the kind `upgrade`. */
 export const LEVEL_OF = { graphs: GRAPH_LEVEL, upgrade: FETCHING_LEVEL } as const
-/** A level includes the earlier ones, so the latest is tried first. */
-const KINDS = ['graphs', 'upgrade'] as const
 
 /** Proposes and judges the certificates that start a level, within one epoch. */
 export class LevelStarter {
@@ -15,23 +13,20 @@ export class LevelStarter {
   readonly #epoch: EpochMembers
   /** Only a block's first certificate of each kind is verified, or a faulty member could send thousands. */
   readonly #judgedBlocks = { graphs: new WeakSet<Uint8Array>(), upgrade: new WeakSet<Uint8Array>() }
-  #proposedLevel = 0
+  #hasProposed = false
 
   constructor(upgrade: Upgrade, epoch: EpochMembers) {
     this.#upgrade = upgrade
     this.#epoch = epoch
   }
 
-  /** The message that starts a later level than `current`, unless this member has proposed it before. */
+  /** The message that starts level 3, unless that is the `current` one or this member has proposed it before. */
   takeProposal(current: number): LevelMessage | undefined {
-    for (const kind of KINDS) {
-      if (LEVEL_OF[kind] <= Math.max(current, this.#proposedLevel)) break
-      const certificate = this.#upgrade.certificateOf(LEVEL_OF[kind])
-      if (certificate === undefined) continue
-      this.#proposedLevel = LEVEL_OF[kind]
-      return [kind, certificate]
-    }
-    return undefined
+    if (current >= GRAPH_LEVEL || this.#hasProposed) return undefined
+    const { certificate } = this.#upgrade
+    if (certificate === undefined) return undefined
+    this.#hasProposed = true
+    return ['graphs', certificate]
   }
 
   judge([kind, certificate]: LevelMessage, block: Uint8Array, current: number): 'valid' | 'forged' | 'ignored' {

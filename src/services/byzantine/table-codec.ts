@@ -1,4 +1,4 @@
-// The table of replicated states as a checkpoint has it. At level 0 it is one packed value, as older members write it.
+// The table of replicated states as a checkpoint has it. At level 0 it is one packed value.
 // From level 1 on it can be encoded in steps, and needs no copy of the bases:
 //
 //   LAYOUT · the table with a count in place of each list of changes · each change · the bytes of each base

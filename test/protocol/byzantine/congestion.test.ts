@@ -4,10 +4,9 @@ import type { LinkScenario } from '../../../bench/links/scenario.js'
 import { LINK_SCENARIOS } from '../../../bench/links/scenarios.js'
 import { simulateLinks } from '../../../bench/links/simulated.js'
 import { Consensus } from '../../../src/protocol/byzantine/consensus/consensus.js'
-import { type ByzantineReport, STATUS } from '../../../src/protocol/byzantine/messages.js'
+import type { ByzantineReport } from '../../../src/protocol/byzantine/messages.js'
 import { StreamArrivals } from '../../../src/protocol/byzantine/transport/arrivals.js'
 import { QuorumReports } from '../../../src/protocol/byzantine/transport/quorum-reports.js'
-import { isSame } from '../../../src/wire/endpoints.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
 import { EVERY_CASE } from '../../tier.js'
 import { allowWarnings } from '../../warnings/warnings.js'
@@ -44,7 +43,7 @@ describe('reports', () => {
     expect(reports).toMatchObject({ seen: 200, missed: 0 })
   })
 
-  test('k members that say they do not report cannot switch the control off', () => {
+  test('k members that claim to be on loopback cannot switch the control off', () => {
     const withExempt = (count: number) => peers.map(({ rank }) => ({ rank, isExempt: rank <= count }))
     expect([1, 2].map(count => new QuorumReports(withExempt(count), 1).areAvailable)).toEqual([true, false])
   })
@@ -129,14 +128,11 @@ describe('a faulty member', { tags: 'slow' }, () => {
     expect(a.group.stats().limitedBy).toBe('network')
   })
 
-  test('that poses as an older one and requests without end leaves the sender most of its link', async () => {
+  test('that sends no reports and requests without end leaves the sender most of its link', async () => {
     const world = new ByzantineWorld({}, LINKS)
     const [a, b, , d] = await world.startAll()
     const send = d.liar.send.bind(d.liar)
-    const { encode } = STATUS
-    vi.spyOn(STATUS, 'encode').mockImplementation(status =>
-      encode({ ...status, reportsArrivals: !isSame(status, d.group.self.endpoint) }),
-    )
+    d.liar.send = (to, frame) => void (frame.report || send(to, frame))
     await world.run(300)
     let digest: string | undefined
     vi.spyOn(a.liar, 'send').mockImplementation((to, frame) => {

@@ -179,7 +179,7 @@ describe('replicated states', () => {
     expect(new Set(winners.slice(0, 7)).size).toBe(4)
   })
 
-  test('increment, sync and watch work, and a faulty member cannot send the changes that 0.2 would skip', async () => {
+  test('increment, sync and watch work, and a faulty member cannot send the changes that this mode lacks', async () => {
     allowWarnings('TUTTI_BAD_CHANGE')
     const world = new ByzantineWorld()
     const [a, ...others] = await world.startAll()
@@ -240,13 +240,13 @@ describe('replicated states', () => {
     upgrade.mockRestore()
   })
 
-  test('B21: a process that stands by does not sign, because an older one may run with its key', async () => {
+  test('B21: a process that stands by does not sign, because one without the level may run with its key', async () => {
     const upgrade = vi.spyOn(StateTable.prototype, 'upgrade')
     const announce = Upgrade.prototype.announce
-    let older: Upgrade | undefined
+    let silent: Upgrade | undefined
     const withheld = vi.spyOn(Upgrade.prototype, 'announce').mockImplementation(function (this: Upgrade, ...args) {
-      older ??= Object.defineProperty(this, 'certificateOf', { value: () => undefined })
-      return this === older ? announce.call(this, true, 0) : announce.apply(this, args)
+      silent ??= Object.defineProperty(this, 'certificate', { value: undefined })
+      return this === silent ? announce.call(this, true, 0) : announce.apply(this, args)
     })
     const world = new ByzantineWorld()
     const first = world.spawn('a')

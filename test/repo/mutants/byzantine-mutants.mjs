@@ -225,6 +225,20 @@ export const byzantineMutants = [
     tests: ['test/protocol/byzantine/states.test.ts'],
   },
   {
+    name: 'byzantine: a member that is too old takes part',
+    file: 'src/protocol/byzantine/peers.ts',
+    find: 'level < LEVEL',
+    replace: 'level < 1',
+    tests: ['test/protocol/byzantine/too-old.test.ts'],
+  },
+  {
+    name: 'byzantine: an unsigned status makes a member too old',
+    file: 'src/protocol/byzantine/peers.ts',
+    find: "if (!this.#roster.names.includes(signed.name)) return 'key'",
+    replace: "if (isTooOld(status)) return 'release'",
+    tests: ['test/protocol/byzantine/too-old.test.ts'],
+  },
+  {
     name: 'byzantine: B21 one signature starts the new rules',
     file: 'src/protocol/byzantine/epochs/upgrade.ts',
     find: 'roster.names.every((_, rank)',

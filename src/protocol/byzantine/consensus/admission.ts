@@ -17,11 +17,6 @@ import type { ByzantineSetup } from './agreement.js'
 
 /** How long a quorum waits for the other members before it founds the group without them. */
 const FOUNDING_MS = 500
-/**
- * Members before 0.3.0 report no incumbents. In a group with such members, a process listens this long (two statuses)
- * for another process with its key.
- */
-const LISTEN_MS = 600
 /** How long a process waits for another one with its key to end. */
 const OVERLAP_MS_MAX = 5_000
 
@@ -46,19 +41,17 @@ export class VotingAdmission {
   isCaughtUp: boolean
   readonly #setup: ByzantineSetup
   readonly #self: AdmissionCandidate
-  readonly #startedMs: number
   /** Another process with this key. */
   #rival: { readonly at: Endpoint; readonly sinceMs: number; readonly heardAtMs: number } | undefined
   /** The member that has shown a decision of a history whose beginning it no longer has. */
   #historian: string | undefined
   #foundingMs = Number.POSITIVE_INFINITY
 
-  constructor(setup: ByzantineSetup, self: AdmissionCandidate, nowMs: number) {
+  constructor(setup: ByzantineSetup, self: AdmissionCandidate) {
     this.isStandingBy = !self.hasRecord && !setup.isTwin
     this.isCaughtUp = !self.hasRestarted
     this.#setup = setup
     this.#self = self
-    this.#startedMs = nowMs
   }
 
   /**
@@ -76,10 +69,8 @@ export class VotingAdmission {
   /** B18: ends the standby once 2k others hear no other process with this key. Returns whether it did. */
   takeOver(reachable: readonly ByzantinePeer[], nowMs: number): boolean {
     if (!this.isStandingBy || this.#liveRival(nowMs) !== undefined) return false
-    const hasListened = nowMs - this.#startedMs >= LISTEN_MS
-    const agrees = ({ level, incumbents }: ByzantineStatus): boolean =>
-      level === 0 ? hasListened : incumbents.includes(this.#self.session)
-    this.isStandingBy = 1 + reachable.filter(({ status }) => agrees(status!)).length < this.#setup.roster.quorum
+    const agreeing = reachable.filter(({ status }) => status!.incumbents.includes(this.#self.session))
+    this.isStandingBy = 1 + agreeing.length < this.#setup.roster.quorum
     return !this.isStandingBy
   }
 
@@ -90,8 +81,8 @@ export class VotingAdmission {
 
   /** B51: whether 2k + 1 others have heard this session, and vote in its epoch. They need nothing from its log. */
   isDispensable(reachable: readonly ByzantinePeer[]): boolean {
-    const votes = ({ isVoter, hasLeft, level, incumbents }: ByzantineStatus): boolean =>
-      isVoter && !hasLeft && (level === 0 || incumbents.includes(this.#self.session))
+    const votes = ({ isVoter, hasLeft, incumbents }: ByzantineStatus): boolean =>
+      isVoter && !hasLeft && incumbents.includes(this.#self.session)
     return this.#inEpoch(reachable).filter(({ status }) => votes(status!)).length >= this.#setup.roster.quorum
   }
 

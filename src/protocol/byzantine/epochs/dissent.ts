@@ -3,8 +3,9 @@ import { clause } from '../../../base/prose.js'
 import type { Blocker } from '../../engine/member-status.js'
 import type { ByzantineSetup } from '../consensus/agreement.js'
 import type { Peers } from '../peers.js'
-import { SUCCESSION_MS } from './handover.js'
 
+/** How long a joiner waits for the successions that lead to a later epoch. */
+const SUCCESSION_MS = 3_000
 const SHARED_OPTIONS =
   'byzantine.members, byzantine.checkpointBytes, limits.messageBytesMax, and the use of `state` and `log`'
 
@@ -65,7 +66,7 @@ export class RosterDissent {
     if (hasJoined || this.#setup.roster.epoch.number > 0) return undefined
     // Some members may have begun this member's epoch while the others have not yet.
     if (peers.inReach(nowMs).some(({ status }) => status!.epoch)) return undefined
-    const isOverdue = nowMs - this.#startedMs >= 2 * SUCCESSION_MS
+    const isOverdue = nowMs - this.#startedMs >= SUCCESSION_MS
     return peers.dissenters('roster', nowMs) ?? (isOverdue ? peers.dissenters('epoch', nowMs) : undefined)
   }
 }

@@ -75,7 +75,7 @@ export class ByzantineEpoch {
 
     this.agreement = this.#newAgreement(nowMs)
     if (before?.agreement.isVoter) this.agreement.keepVote()
-    this.admission = this.#newAdmission(before?.admission, nowMs)
+    this.admission = this.#newAdmission(before?.admission)
   }
 
   get isVoting(): boolean {
@@ -118,11 +118,11 @@ export class ByzantineEpoch {
   }
 
   /** A process does not pass a gate again that it has passed in the epoch before. */
-  #newAdmission(before: VotingAdmission | undefined, nowMs: number): VotingAdmission {
+  #newAdmission(before: VotingAdmission | undefined): VotingAdmission {
     const hasRecord = before ? !before.isStandingBy : this.agreement.isVoter
     const hasRestarted = before ? !before.isCaughtUp : hasRecord
     const candidate = { rank: this.rank, session: this.#host.session, hasRecord, hasRestarted, expect: this.expect }
-    return new VotingAdmission(this.setup, candidate, nowMs)
+    return new VotingAdmission(this.setup, candidate)
   }
 }
 

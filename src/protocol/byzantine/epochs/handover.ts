@@ -14,15 +14,13 @@ import { keyOf } from '../../../wire/endpoints.js'
 import type { Blocker } from '../../engine/member-status.js'
 import type { ByzantineStatus, ListedMember, Succession } from '../messages.js'
 import type { ByzantinePeer, Peers } from '../peers.js'
-import { epochOf, FIRST_EPOCH, isSameList, isSameMember, type Roster } from '../roster.js'
+import { epochOf, FIRST_EPOCH, isSameList, type Roster } from '../roster.js'
 import type { Ledger } from '../storage/ledger.js'
 import { Applicants } from './applicants.js'
 import { Approvals } from './approvals.js'
 import { EpochDiscovery } from './epoch-discovery.js'
 import { approvalText, concerns, listDigest, successorOf } from './succession.js'
 
-/** How long a joiner waits for the successions that lead to a later epoch, or for a quorum in a new one. */
-export const SUCCESSION_MS = 1_500
 /** How long a member tries to get the last batches of its epoch. Skipping them costs the application messages. */
 const PATIENCE_MS = 1_000
 /** How often a process of an earlier epoch is sent the successions that it has missed. */
@@ -110,30 +108,7 @@ export class Handover {
     this.discovery.learn(successions.at(-1)!, lineage)
   }
 
-  /** @throws TuttiError if the group cannot change to these members */
-  check(members: readonly ListedMember[]): void {
-    successorOf(this.#roster, members)
-    this.#checkLevels(members)
-  }
-
-  /**
-   * A member that is removed does not count, so a faulty one cannot keep its place by posing as a member of an older
-   * release.
-   */
-  #checkLevels(members: readonly ListedMember[]): void {
-    const stays = ({ rank }: ByzantinePeer): boolean =>
-      members.some(each => isSameMember(each, this.#roster.members[rank]))
-    const outdated = this.#peers.all.filter(peer => peer.status?.level === 0 && stays(peer)).map(({ name }) => name)
-    if (outdated.length === 0) return
-    const problem = `${outdated.join(', ')} ${outdated.length === 1 ? 'runs' : 'run'} a release before 0.3.0`
-    throw new TuttiError('ERR_TUTTI_VERSION', `${problem}, which cannot change the members: upgrade first`)
-  }
-
-  /**
-   * Approves the members that this member's calls name while a quorum of them runs, and otherwise withdraws the
-   * approval.
-   * @throws TuttiError like `check`
-   */
+  /** Approves the members that this member's calls name while a quorum of them runs, and otherwise withdraws that. */
   approve(members: readonly ListedMember[] | undefined, nowMs: number): void {
     const { signatures, scope, settings } = this.#roster
     const { lineage } = this.#ledger.position
@@ -143,7 +118,6 @@ export class Handover {
       this.#own = undefined
     }
     if (members === undefined || this.isBetween || this.isRetired || this.approvals.certified !== undefined) return
-    this.#checkLevels(members)
     if (this.#own !== undefined || isAbsent) return
     const signature = signatures.sign(approvalText(scope, lineage, listDigest(settings.group, members)))
     this.#own = { members, lineage, approvals: [{ signer: this.#rank, signature }] }
@@ -204,7 +178,7 @@ export class Handover {
       )
     })
     if (approvals.length === 0) return
-    this.check(members)
+    successorOf(roster, members)
     const absence = this.absenceIn(members, nowMs)
     if (absence !== undefined) throw new TuttiError('ERR_TUTTI_MEMBERS', absence.remedy)
     this.add({ members, approvals, lineage }, nowMs)
@@ -251,7 +225,7 @@ export class Handover {
     const { successions } = this.#ledger.position
     const { number } = epochOf(status)
     const first = successions.findIndex(({ roster, epoch }) => roster === status.roster && epoch.number >= number)
-    if (first < 0 || status.level === 0) return []
+    if (first < 0) return []
     for (const [each, atMs] of this.#answeredAtMs) if (nowMs - atMs >= ANSWER_MS) this.#answeredAtMs.delete(each)
     const asker = peer?.name ?? keyOf(from)
     if (this.#answeredAtMs.has(asker) || (peer === undefined && this.#answeredAtMs.size >= STRANGERS_MAX)) return []

@@ -58,7 +58,7 @@ export class BlockLimits {
 
   #pacedBlockBytes(reachable: readonly ByzantinePeer[]): number {
     const transmitter = this.#transmitter
-    // An older member requests the rest of a block that arrives slowly, so it gets small ones from senders that
+    // A member on loopback requests the rest of a block that arrives slowly, so it gets small ones from senders that
     // compete.
     const isSmall = !transmitter.isControlled || (transmitter.hasRivals && reachable.some(peer => peer.isExempt))
     const bytesMax = isSmall ? this.windowBytes : this.#config.windowBytesMax / 2

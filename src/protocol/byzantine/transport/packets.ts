@@ -45,7 +45,7 @@ export const tagOf = (digest: string, word: 0 | 1): number =>
 export const GROUP_STREAM = 1
 export const DIRECT_STREAM = 2
 
-/** Puts a DATA packet into a stream. This uses header fields that older members ignore. */
+/** Puts a DATA packet into a stream. */
 export function stamp(bytes: Uint8Array, at: number, stream: number, isRequest: boolean, number: number): void {
   writeU16(bytes, at + 24, number)
   bytes[at + 26] = (stream << 6) | ((number >>> 16) & 0x3f)
@@ -164,7 +164,7 @@ export class PacketWriter {
     this.#outbox.send(to, train, at, this.#at - at)
   }
 
-  /** Sends an empty DATA packet that requests a report. Unlike a new kind of frame, it is harmless to older members. */
+  /** Sends an empty DATA packet that requests a report. */
   request(to: Endpoint | null, stream: number, number: number): void {
     const train = this.#reserve(HEADER_BYTES)
     const at = this.#at
