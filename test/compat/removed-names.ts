@@ -47,4 +47,5 @@ export const REMOVED_NAMES: readonly { readonly because: string; readonly names:
     },
   },
   { because: 'it was deprecated in favour of `hold`', names: { 'tutti: Slab': ['keep'] } },
+  { because: 'a log gets its format when it is opened', names: { 'tutti/log: LogPort': ['raiseVersion'] } },
 ]

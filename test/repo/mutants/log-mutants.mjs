@@ -452,8 +452,8 @@ export const logMutants = [
   mutant(
     'leaves an old log in its format',
     'log/disk-log.ts',
-    'files.raiseVersion(LOG_VERSION_MAX)',
-    'void files',
+    'scan.segments.length > 0 ? scan.header!.version : version',
+    'version',
     'compat/log-formats',
   ),
 ]
