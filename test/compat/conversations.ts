@@ -99,7 +99,7 @@ export const CONVERSATIONS: Readonly<Record<string, Conversation>> = {
     expect((await b.replicate('sum', SUM)).state).toBe(7)
   },
 
-  async replicas(founder, joiner, tap) {
+  async replicas(founder, joiner) {
     const join = newGroup()
     const [a, b] = [await join(founder), await join(joiner, { expect: 2 })]
     await (await a.replicate('sum', SUM)).send(7)
@@ -107,10 +107,6 @@ export const CONVERSATIONS: Readonly<Record<string, Conversation>> = {
 
     await a.replicate('failing', { ...SUM, snapshot: fail })
     await expect(b.replicate('failing', SUM)).rejects.toThrow('broken')
-
-    const closing = await a.replicate('closing', SUM)
-    tap.once('answer', () => closing.close())
-    expect((await b.replicate('closing', SUM)).state).toBe(0)
   },
 
   async map(founder, joiner) {

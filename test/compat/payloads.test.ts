@@ -7,7 +7,7 @@ import * as runOnce from 'tutti/run-once'
 import { expect, test } from 'vitest'
 import { CONVERSATIONS, type Library } from './conversations.js'
 import { hasRelease, importRelease, PREVIOUS_RELEASE, ROOT } from './release.js'
-import { isPacked, type Payload, Wiretap } from './wiretap.js'
+import { type Payload, Wiretap } from './wiretap.js'
 
 interface Vector extends Payload {
   /** The decoded payload, as `util.inspect` prints it. */
@@ -22,6 +22,7 @@ const current: Library = { ...core, ...lock, ...map, ...runOnce }
 /** Properties that objects have gained since the release, which ignores them. */
 const LATER_PROPERTIES = /, fromSnapshot: \w+/g
 
+const isPacked = (channel: string): boolean => channel !== 'tutti:requests' && channel !== 'tutti:state'
 const bytesOf = (hex: string) => new Uint8Array(Buffer.from(hex, 'hex'))
 const print = (value: unknown) => inspect(value, { depth: null, breakLength: Number.POSITIVE_INFINITY, compact: true })
 

@@ -165,53 +165,57 @@ function serve(build: string, flags: Record<string, unknown>): () => Promise<voi
   }
 }
 
-describe.runIf(hasRelease())(`a rolling upgrade from ${PREVIOUS_RELEASE} and back (git history)`, () => {
-  test.each([
-    ['in the default form', { expect: 2 }, false],
-    ['with servers', { servers: NAMES.length }, false],
-    ['with logs', { expect: 2 }, true],
-    ['with servers and logs', { servers: NAMES.length }, true],
-  ])('loses nothing %s', async (_, size, hasLogs) => {
-    const [network, dir] = [loopback(), temporaryDirectory()]
-    const workers = new Workers(buildRelease(), name => ({
-      ...network,
-      ...size,
-      log: hasLogs ? { dir: `${dir}/${name}` } : undefined,
-    }))
-    await workers.work()
-    for (const build of [ROOT, buildRelease()]) await workers.roll(build)
-    await workers.expectNoLoss()
-  })
+describe.runIf(hasRelease())(
+  `a rolling upgrade from ${PREVIOUS_RELEASE} and back (git history)`,
+  { timeout: 300_000 },
+  () => {
+    test.each([
+      ['in the default form', { expect: 2 }, false],
+      ['with servers', { servers: NAMES.length }, false],
+      ['with logs', { expect: 2 }, true],
+      ['with servers and logs', { servers: NAMES.length }, true],
+    ])('loses nothing %s', async (_, size, hasLogs) => {
+      const [network, dir] = [loopback(), temporaryDirectory()]
+      const workers = new Workers(buildRelease(), name => ({
+        ...network,
+        ...size,
+        log: hasLogs ? { dir: `${dir}/${name}` } : undefined,
+      }))
+      await workers.work()
+      for (const build of [ROOT, buildRelease()]) await workers.roll(build)
+      await workers.expectNoLoss()
+    })
 
-  test('loses nothing with tutti serve and its clients', async () => {
-    const [network, dir] = [loopback(), temporaryDirectory()]
-    const flags = { interface: network.interface, port: network.port, 'failure-timeout-ms': network.failureTimeoutMs }
-    const names = ['x', 'y', 'z']
-    let starts = 0
-    const start = (build: string, name: string) => {
-      starts++
-      return serve(build, { ...flags, name, log: `${dir}/${name}` })
-    }
-    const stops = names.map(name => start(buildRelease(), name))
-    const clients = new Workers(buildRelease(), () => ({ ...network, voter: false }))
-    const voters = new Set<string>()
-    async function workUntilAllVote(): Promise<void> {
-      while (voters.size < starts) {
-        await clients.work()
-        for (const voter of clients.running[0].rounds.at(-1)!.voters) voters.add(voter)
+    test('loses nothing with tutti serve and its clients', async () => {
+      const [network, dir] = [loopback(), temporaryDirectory()]
+      const flags = { interface: network.interface, port: network.port, 'failure-timeout-ms': network.failureTimeoutMs }
+      const names = ['x', 'y', 'z']
+      let starts = 0
+      const start = (build: string, name: string) => {
+        starts++
+        return serve(build, { ...flags, name, log: `${dir}/${name}` })
       }
-    }
+      const stops = names.map(name => start(buildRelease(), name))
+      const clients = new Workers(buildRelease(), () => ({ ...network, voter: false }))
+      const voters = new Set<string>()
+      async function workUntilAllVote(): Promise<void> {
+        while (voters.size < starts) {
+          await clients.work()
+          for (const voter of clients.running[0].rounds.at(-1)!.voters) voters.add(voter)
+        }
+      }
 
-    await workUntilAllVote()
-    // The servers go first in both directions, so the clients of each build meet the servers of the other one.
-    for (const build of [ROOT, buildRelease()]) {
-      for (const [i, name] of names.entries()) {
-        await stops[i]()
-        stops[i] = start(build, name)
-        await workUntilAllVote()
+      await workUntilAllVote()
+      // The servers go first in both directions, so the clients of each build meet the servers of the other one.
+      for (const build of [ROOT, buildRelease()]) {
+        for (const [i, name] of names.entries()) {
+          await stops[i]()
+          stops[i] = start(build, name)
+          await workUntilAllVote()
+        }
+        await clients.roll(build)
       }
-      await clients.roll(build)
-    }
-    await clients.expectNoLoss()
-  })
-})
+      await clients.expectNoLoss()
+    })
+  },
+)

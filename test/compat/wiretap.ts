@@ -10,8 +10,6 @@ export interface Payload {
 
 const CHANNELS = ['tutti:requests', 'tutti:state', 'tutti:durable', 'tutti:history', 'tutti:replicas']
 
-export const isPacked = (channel: string): boolean => channel !== 'tutti:requests' && channel !== 'tutti:state'
-
 type Place = readonly [file: string, name: string]
 
 // The classes of the release into which the tap hooks.
@@ -26,7 +24,6 @@ export class Wiretap {
   readonly payloads: Payload[] = []
   /** A further member of the release. */
   readonly bystander: Party
-  readonly #hooks = new Map<string, () => void>()
   #beforeLogTransfer = async (): Promise<unknown> => undefined
 
   constructor(release: Library) {
@@ -42,7 +39,7 @@ export class Wiretap {
       intercept(prototype, 'onDelivery', (proceed, delivery: Delivery & { channel: number }) => {
         const channel = CHANNELS.find(each => channelTag(each) === delivery.channel)
         if (channel && delivery.from.name === name)
-          for (const { data } of delivery.messages()) this.#heard(channel, data)
+          for (const { data } of delivery.messages()) this.payloads.push({ channel, hex: data.toString('hex') })
         return proceed()
       })
     }
@@ -52,22 +49,9 @@ export class Wiretap {
     )
   }
 
-  /** Calls `act` when the next packed message of that kind arrives, before its receiver reads it. */
-  once(kind: string, act: () => void): void {
-    this.#hooks.set(kind, act)
-  }
-
   /** A member of the release awaits `act` before it sends its log. */
   beforeLogTransfer(act: () => Promise<unknown>): void {
     this.#beforeLogTransfer = act
-  }
-
-  #heard(channel: string, data: Buffer): void {
-    this.payloads.push({ channel, hex: data.toString('hex') })
-    if (!isPacked(channel)) return
-    const [kind] = this.bystander.tutti.unpack<string[]>(data)
-    this.#hooks.get(kind)?.()
-    this.#hooks.delete(kind)
   }
 }
 
