@@ -29,7 +29,7 @@ const STEPS = [
   { name: 'the quick tier', args: tests() },
   {
     name: `compatibility with ${release}`,
-    args: tests('test/compat', '-t', `${release}|each archive`),
+    args: tests('test/compat', '-t', `${release}|previous release|each archive`),
     FULL: '1',
   },
   { name: 'the everyday programs', args: tests('test/compat/everyday'), FULL: '1' },

@@ -85,7 +85,7 @@ class Banks {
 }
 
 test.runIf(hasRelease(PREVIOUS_RELEASE))(
-  'a busy Byzantine group with logs is upgraded one by one and goes back, and loses no write',
+  'a busy Byzantine group with logs is upgraded from the previous release and goes back, and loses no write',
   { timeout: 180_000 },
   async () => {
     const previous = await importRelease<typeof current>('tutti', PREVIOUS_RELEASE)
