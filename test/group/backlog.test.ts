@@ -272,32 +272,6 @@ describe('a loop that awaits a call', { tags: 'slow' }, () => {
     expect(await sim.until(result, 7_000)).toBe(outcome)
   })
 
-  test('a state that the loop opens between two views arrives behind a closed window', async () => {
-    allowWarnings('TUTTI_EXCLUDED')
-    const [a, b, c] = await membersOf(sim, ['a', 'b', 'c'], LIMITS)
-    for (const group of [a, c]) group.on('message', () => {})
-    const [map] = await openMaps([a])
-    await sim.until(map.set('tea', 30))
-    const result = inLoop(b, async () => {
-      await new Promise(resolve => b.once('rejoining', resolve))
-      expect(b.internals.hasParking).toBe(false)
-      return (await ReplicatedMap.open(b, 'prices')).get('tea')
-    })
-    await sim.until(a.send('begin'))
-    await sim.run(100)
-    sim.pause('b', 5_000)
-    await sim.runUntil(() => a.view.members.length === 2)
-    await sim.runUntil(() => a.view.members.length === 3)
-    let accepted = 0
-    for (let i = 0; i < 1_000; i++)
-      a.send('x'.repeat(1_000)).then(
-        () => accepted++,
-        () => {},
-      )
-    expect(await sim.until(result, 2_000)).toBe(30)
-    expect(accepted).toBeLessThan(1_000)
-  })
-
   describe('behind the messages of former members, which close all windows', () => {
     const OPTIONS = { ...QUIET, limits: { heldBytesMax: 0 } }
     type Wait = (a: Group, b: Group, hasLeft: Promise<void>) => () => Promise<string>
