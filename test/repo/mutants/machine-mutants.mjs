@@ -58,7 +58,7 @@ export const machineMutants = [
   {
     name: 'machines: trusts the checkpoint of an older release',
     file: 'src/services/replica/log/replica-log.ts',
-    find: '!checkpoint.states.features',
+    find: '!isComputedWhole(checkpoint.states)',
     replace: 'false',
     tests: ['test/compat/old-rules.test.ts'],
   },

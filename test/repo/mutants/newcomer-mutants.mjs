@@ -24,8 +24,8 @@ export const newcomerMutants = [
   mutant(
     'an invitation does not say that it is provisional',
     `${MEMBERSHIP}/discovery/admission.ts`,
-    'padding, provisional }',
-    'padding }',
+    'padding, provisional,',
+    'padding,',
     SECOND_GROUPS,
   ),
   mutant(

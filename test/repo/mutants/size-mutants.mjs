@@ -51,5 +51,5 @@ export const sizeMutants = [
     'this.#view =',
     'saved-states',
   ),
-  mutant('records a failed change as a success', 'replica/machine', 'failure && isUpgraded', 'false', 'saved-states'),
+  mutant('records a failed change as a success', 'replica/machine', 'failure && isBounded', 'false', 'saved-states'),
 ]
