@@ -138,3 +138,6 @@ export function attempt<T>(read: () => T): T | undefined {
     return undefined
   }
 }
+
+/** Whether an exclusion or a merge has lost a send, or left its fate open. */
+export const isLost = (error: unknown): boolean => hasCode(error, 'ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN')

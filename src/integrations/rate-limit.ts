@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'
 import { type Group, type Replica, TuttiError } from 'tutti'
-import { optionError } from '../base/errors.js'
+import { isLost, optionError } from '../base/errors.js'
 import { warnOfForeignGroup } from '../base/foreign-group.js'
 import { asMs } from '../base/input/quantities.js'
 import { RATE_LIMIT_PREFIX } from '../services/machines/adapters.js'
@@ -14,7 +14,7 @@ import {
   WindowRules,
   windowsMachine,
 } from '../services/machines/rate-limit.js'
-import { hasCode, isLost, type ReportFailure, reporter, warnOfFailure } from './reporter.js'
+import { hasCode, type ReportFailure, reporter, warnOfFailure } from './reporter.js'
 
 /** How long a server collects hits before it sends them to the others. */
 const INTERVAL_MS = 20

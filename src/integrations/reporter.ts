@@ -42,6 +42,3 @@ const codeOf = (cause: unknown): TuttiError['code'] => (cause instanceof TuttiEr
 
 export const hasCode = (error: unknown, ...codes: TuttiError['code'][]): boolean =>
   error instanceof TuttiError && codes.includes(error.code)
-
-/** Whether the error means that the group has excluded the sender, and may not have its message. */
-export const isLost = (error: unknown): boolean => hasCode(error, 'ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN')

@@ -1,5 +1,5 @@
 import type { Group } from 'tutti'
-import { hasCode, stateError } from '../base/errors.js'
+import { isLost, stateError } from '../base/errors.js'
 import { warnOfForeignGroup } from '../base/foreign-group.js'
 
 /** Opens a replicated state once for each group, because all callers in a process share their member's copy. */
@@ -24,7 +24,7 @@ export async function isConfirmed(change: Promise<void>): Promise<boolean> {
     await change
     return true
   } catch (error) {
-    if (!hasCode(error, 'ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN')) throw error
+    if (!isLost(error)) throw error
     return false
   }
 }

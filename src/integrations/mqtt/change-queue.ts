@@ -1,7 +1,7 @@
 import type { Group, Replica } from 'tutti'
 import { type Deferred, deferred } from '../../base/async.js'
+import { isLost } from '../../base/errors.js'
 import type { BrokerChange, BrokerState } from '../../services/machines/mqtt/broker-state.js'
-import { isLost } from '../reporter.js'
 
 interface PendingChange {
   change: BrokerChange

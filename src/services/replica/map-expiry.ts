@@ -1,4 +1,4 @@
-import { hasCode, stateError } from '../../base/errors.js'
+import { hasCode, isLost, stateError } from '../../base/errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import type { MapChange } from '../machines/map.js'
@@ -76,7 +76,7 @@ export class MapExpiry {
         await this.#map.send({ expire }, { conditional: true, traffic: CONTROL })
       } catch (error) {
         if (hasCode(error, 'ERR_TUTTI_MESSAGE_SIZE') && expire.length > 1) this.#batchMax = expire.length >> 1
-        else if (!hasCode(error, 'ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_FATE_UNKNOWN')) {
+        else if (!isLost(error)) {
           if (!this.#isOver)
             this.#context.reporter.alert(stateError(`cannot expire entries of the ${this.#map.name}`, error))
           return ALARM_MS_MAX
