@@ -1,6 +1,5 @@
 // Which releases share a group: each one with the release before it, and the one after it.
 
-import { listed } from '../base/prose.js'
 import { type Featured, hasFeature, REQUIRED_FEATURES } from './features.js'
 
 /** The number that this release announces. It is the minor part of the package's version. */
@@ -32,7 +31,7 @@ export const UPGRADE_ADVICE = `Upgrade it to tutti 0.${PREVIOUS} first, or stop 
 
 /** Why this member stays out of a group. @param names  the members of which one is too old, if they are known */
 export function outdatedGroup(names: readonly string[] = []): string {
-  const who = names.length > 1 ? `one of ${listed(names)}` : (names[0] ?? 'a member of the group')
+  const who = names.length > 1 ? `one of ${names.join(', ')}` : (names[0] ?? 'a member of the group')
   return `${who} runs a release that is too old for this member. ${UPGRADE_ADVICE}`
 }
 

@@ -1,14 +1,15 @@
 // @module-tag slow
 
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { type JoinOptions, openGroup } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { RELEASE } from '../../src/wire/release.js'
 import { World } from '../setup/world.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
-import { buildRelease, hasRelease, importRelease, PREVIOUS_RELEASE } from './release.js'
+import { buildRelease, hasRelease, importRelease, PREVIOUS_RELEASE, ROOT } from './release.js'
 
 allowWarnings(...FAULT_WARNINGS, 'TUTTI_NO_SIZE', 'ERR_TUTTI_VERSION')
 
@@ -21,22 +22,58 @@ const FORMS: Record<string, JoinOptions> = {
 }
 const TOO_OLD = { code: 'ERR_TUTTI_VERSION', message: expect.stringMatching(/too old.*0\.10/) }
 
+const copies: string[] = []
+afterAll(() => {
+  for (const copy of copies) rmSync(copy, { recursive: true })
+})
+
+/** `openGroup` of the build in `dir`, with one edit. */
+async function edited(dir: string, file: string, find: RegExp, replacement: string): Promise<typeof openGroup> {
+  // Below node_modules, the test runner loads it untransformed.
+  const cache = join(ROOT, 'node_modules/.cache')
+  mkdirSync(cache, { recursive: true })
+  const copy = mkdtempSync(join(cache, 'tutti-edited-'))
+  copies.push(copy)
+  cpSync(join(dir, 'build/src'), copy, { recursive: true, filter: path => !path.endsWith('.map') })
+  const code = readFileSync(join(copy, file), 'utf8')
+  expect(code).toMatch(find)
+  writeFileSync(join(copy, file), code.replace(find, replacement))
+  return (await import(/* @vite-ignore */ pathToFileURL(join(copy, 'index.js')).href)).openGroup
+}
+
+describe.runIf(hasRelease(PREVIOUS_RELEASE))('a release with the same features, but a number two higher', () => {
+  let later: typeof openGroup
+  beforeAll(async () => {
+    later = await edited(ROOT, 'wire/release.js', /RELEASE = \d+/, `RELEASE = ${RELEASE + 2}`)
+  })
+
+  test.each(['older', 'newer'])('refuses or is refused, if the %s one is the joiner', async joiner => {
+    const world = new World({ seed: 1 })
+    await world.add('a', {}, joiner === 'older' ? later : openGroup)
+    const joining = world.spawn('b', {}, joiner === 'older' ? openGroup : later)
+    const message = expect.stringContaining(`to 0.${RELEASE + 1}`)
+    await expect(world.until(joining)).rejects.toMatchObject({ code: 'ERR_TUTTI_VERSION', message })
+    expect(world.views.a).toHaveLength(1)
+  })
+
+  test('declines the invitation of the previous release, which does not refuse it', async () => {
+    const world = new World({ seed: 1 })
+    await world.add('a', {}, (await importRelease<typeof import('tutti')>('tutti', PREVIOUS_RELEASE)).openGroup)
+    await expect(world.until(world.spawn('b', {}, later))).rejects.toMatchObject({ code: 'ERR_TUTTI_VERSION' })
+    await world.run(3_000)
+    expect(world.views.a).toHaveLength(1)
+  })
+})
+
 let previous: typeof openGroup
 /** The previous release without its last feature. */
 let outdated: typeof openGroup
-let copy: string
 
 describe.runIf(hasRelease(PREVIOUS_RELEASE)).each(Object.entries(FORMS))('%s', (_, form) => {
   beforeAll(async () => {
-    previous = (await importRelease<typeof import('tutti')>('tutti', PREVIOUS_RELEASE)).openGroup
-    const release = buildRelease(PREVIOUS_RELEASE)
-    copy = mkdtempSync(join(release, 'outdated-'))
-    cpSync(join(release, 'build/src'), copy, { recursive: true, filter: path => !path.endsWith('.map') })
-    const features = join(copy, 'wire/features.js')
-    writeFileSync(features, readFileSync(features, 'utf8').replace(/WAIT_ENDPOINTS\n\)/, ')'))
-    outdated = (await import(/* @vite-ignore */ pathToFileURL(join(copy, 'index.js')).href)).openGroup
+    previous ??= (await importRelease<typeof import('tutti')>('tutti', PREVIOUS_RELEASE)).openGroup
+    outdated ??= await edited(buildRelease(PREVIOUS_RELEASE), 'wire/features.js', /WAIT_ENDPOINTS\n\)/, ')')
   })
-  afterAll(() => rmSync(copy, { recursive: true }))
 
   async function groupOf(seed: number, releases: Record<string, typeof openGroup>): Promise<World> {
     const world = new World({ seed }, form)
@@ -80,12 +117,11 @@ describe.runIf(hasRelease(PREVIOUS_RELEASE)).each(Object.entries(FORMS))('%s', (
     await world.run(4_500)
     for (const name of ['b', 'c']) expect(world.logs[name]).toContain('excluded')
     await world.run(30_000)
-    // With seats, the servers restart the group without the joiner.
+    // With logs, the servers may restart the group without the joiner.
     if (world.groups.a.view.members.some(({ name }) => name === 'old')) {
-      delete world.waits.b
       await world.runUntil(() => world.waits.b?.reason === 'version', 60_000)
       expect(world.waits.b).toMatchObject({ members: ['old'], remedy: expect.stringMatching(/^old runs .* too old/) })
-    } else expect(form).toBe(FORMS.seats)
+    } else expect(form.log).toBeDefined()
     world.crash('old')
     await expectWorking(world, 'a', 'b', 'c')
     await world.until(maps[0].set('after', 2))

@@ -23,6 +23,7 @@ import { orderMutants } from './order-mutants.mjs'
 import { outageMutants } from './outage-mutants.mjs'
 import { rateLimitMutants } from './rate-limit-mutants.mjs'
 import { rejoinMutants } from './rejoin-mutants.mjs'
+import { releaseMutants } from './release-mutants.mjs'
 import { requestMutants } from './request-mutants.mjs'
 import { restartMutants } from './restart-mutants.mjs'
 import { restoreMutants } from './restore-mutants.mjs'
@@ -71,6 +72,7 @@ export const mutants = [
   ...seatMutants,
   ...topicMutants,
   ...rejoinMutants,
+  ...releaseMutants,
   ...delayMutants,
   ...sickMutants,
   ...requestMutants,
