@@ -4,7 +4,8 @@ import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import type { JoinOptions } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { ReplicaLog } from '../../src/services/replica/log/replica-log.js'
 import { logFilesOf, replaceFile } from '../../src/sim/damage.js'
 import { BOOK, PARTS } from '../services/replica/shop.js'
 import { World } from '../setup/world.js'
@@ -64,6 +65,21 @@ test('a server does not continue from a checkpoint of 0.4, whose parts may be sp
     expect(state.map(({ length }) => length)).toEqual([60_000])
     await world.run(100)
   }
+})
+
+test.each([
+  ['the holder if its log has views of 0.3', 'lossy-snapshot', 'ab', 'b', 'rejected'],
+  ['the holder if its checkpoint is of 0.4', 'split-parts', 'abc', 'b', 'rejected'],
+  ['its log if that has only views of 0.4', 'split-parts', 'abc', 'c', 'fulfilled'],
+])('a server gets a map from %s', async (_, archive, names, name, replay) => {
+  const fromLog = vi.spyOn(ReplicaLog.prototype, 'loadBesideHolder')
+  onTestFinished(() => fromLog.mockRestore())
+  const { world, start } = worldOf(archive, { servers: names.length })
+  const [a] = await start(names)
+  await world.until(ReplicatedMap.open(a, 'data').then(map => map.set('k', 1)))
+  fromLog.mockClear()
+  expect((await world.until(ReplicatedMap.open(world.groups[name], 'data'))).get('k')).toBe(1)
+  expect(fromLog.mock.settledResults.map(({ type }) => type)).toEqual([replay])
 })
 
 test('a damaged log of 0.4 is not replaced, because the other servers may lack its changes', async () => {
