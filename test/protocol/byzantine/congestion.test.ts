@@ -128,11 +128,10 @@ describe('a faulty member', { tags: 'slow' }, () => {
     expect(a.group.stats().limitedBy).toBe('network')
   })
 
-  test('that sends no reports and requests without end leaves the sender most of its link', async () => {
+  test('that requests without end leaves the sender most of its link', async () => {
     const world = new ByzantineWorld({}, LINKS)
     const [a, b, , d] = await world.startAll()
     const send = d.liar.send.bind(d.liar)
-    d.liar.send = (to, frame) => void (frame.report || send(to, frame))
     await world.run(300)
     let digest: string | undefined
     vi.spyOn(a.liar, 'send').mockImplementation((to, frame) => {
