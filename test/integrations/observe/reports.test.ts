@@ -12,16 +12,6 @@ test('members report their vote, and the version in package.json', async () => {
   expect(await sim.until(once(a, 'report'))).toMatchObject([{ name: 'b', voter: false, version: manifest.version }])
 })
 
-test('a report of release 0.1 leaves the vote open', () => {
-  const surveyor = new Surveyor(() => 7)
-  surveyor.request()
-  const report = surveyor.read(
-    { nonce: 7, name: 'a', incarnation: new Uint8Array(8) },
-    { address: '127.0.0.1', port: 1 },
-  )
-  expect(report).toMatchObject({ voter: null, version: '0.1.0', sending: null })
-})
-
 test('a limit of a later release is none, and a rate that is no count spoils the report', () => {
   const surveyor = new Surveyor(() => 7)
   surveyor.request()

@@ -2,7 +2,7 @@ import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { GraphDecoder } from '../../../src/services/msgpack/graph-reader.js'
-import { HashSummary, summarizeGraph } from '../../../src/services/msgpack/graph-summary.js'
+import { summarizeGraph } from '../../../src/services/msgpack/graph-summary.js'
 import { packGraph } from '../../../src/services/msgpack/graph-writer.js'
 import { packState, unpackState } from '../../../src/services/msgpack/index.js'
 import { atOnce } from '../../../src/services/msgpack/slices.js'
@@ -22,7 +22,7 @@ function decode(bytes: Uint8Array, step = 50_000, machine = machineWith()) {
 
 const encode = (content, machine = machineWith()) => Buffer.concat([...atOnce(snapshotOf(machine, content)).chunks])
 
-const summaryOf = state => atOnce(summarizeGraph(state, HashSummary, true))
+const summaryOf = state => atOnce(summarizeGraph(state, true))
 
 const partsOf = node => {
   if (node instanceof Date) return [node.getTime()]
@@ -90,8 +90,7 @@ test('a tree has the bytes that earlier releases read', { tags: 'slow' }, () => 
 
 test('a large tree is encoded and summarized in slices, and earlier releases read it', { tags: 'slow' }, () => {
   const state = new Map(Array.from({ length: 20_000 }, (_, i) => [`key ${i}`, new Set([i, new Map([[i, 'value']])])]))
-  for (const slices of [packGraph(state), summarizeGraph(state, HashSummary, true)])
-    expect([...slices].length).toBeGreaterThan(10)
+  for (const slices of [packGraph(state), summarizeGraph(state, true)]) expect([...slices].length).toBeGreaterThan(10)
   const bytes = encode({ state })
   for (const restored of [unpackState(bytes), decode(bytes).state])
     expect(Buffer.compare(packState(restored), packState(state))).toBe(0)
@@ -119,7 +118,7 @@ test('different values have different summaries', () => {
 test('a summary does not visit a large shared object again', () => {
   let state = []
   for (let depth = 0; depth < 20; depth++) state = [state, state]
-  expect([...summarizeGraph(state, HashSummary, true)]).toHaveLength(0)
+  expect([...summarizeGraph(state, true)]).toHaveLength(0)
 })
 
 test('a chain may be longer than the stack', { tags: 'slow' }, () => {
