@@ -27,7 +27,7 @@ export interface LogFault {
 }
 
 export interface LogScan {
-  /** The header of the first intact file, with the version of the last of `segments`. Undefined if no file is intact. */
+  /** The header of the first intact file, with the version of the last of `segments`. Undefined without one. */
   readonly header: FileHeader | undefined
   readonly segments: readonly Segment[]
   /** From the oldest to the newest. */

@@ -22,10 +22,11 @@ export class Disks {
     this.#random = new SeededRandom(seed)
   }
 
-  open(host: string, group: string, { log }: JoinOptions): Promise<LogPort> {
+  open(host: string, group: string, { log, byzantine }: JoinOptions): Promise<LogPort> {
     const { dir, sync = 'interval' } = log!
     return this.get(host, dir).open({
       group,
+      isByzantine: byzantine !== undefined,
       salt: this.#random.next(),
       sync,
       toleratesDamage: true,

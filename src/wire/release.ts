@@ -14,7 +14,7 @@ interface Numbered {
 
 const releaseOf = ({ release }: Numbered): number => release || UNNUMBERED
 
-/** Whether the sender of an invitation or a profile runs a release before the previous one. */
+/** Whether the sender of an invitation, a profile or a Byzantine status runs a release before the previous one. */
 export const isOutdated = (sender: Numbered): boolean => releaseOf(sender) < PREVIOUS
 
 /** Whether a process, or some member of a view, lacks a feature of the previous release. */

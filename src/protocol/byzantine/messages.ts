@@ -84,6 +84,7 @@ const status = struct({
   reportsArrivals: flag,
   fillsLink: flag,
   level: count,
+  release: count,
   graphLevelSignature: bytes,
   isStandingBy: flag,
   incumbents: list(id),

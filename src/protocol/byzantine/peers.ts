@@ -1,6 +1,7 @@
 import type { SignaturePort } from '../../base/ports.js'
 import type { Endpoint } from '../../base/types.js'
 import { isSame } from '../../wire/endpoints.js'
+import { isOutdated } from '../../wire/release.js'
 import { LEVEL } from './epochs/upgrade.js'
 import { PURPOSE } from './equivocation.js'
 import {
@@ -27,7 +28,7 @@ const REPAIR_BURST_BYTES = 8_388_608
 
 export const statusText = (status: Uint8Array): string => `${PURPOSE} status ${digestOf(status)}`
 
-export const isTooOld = ({ level }: ByzantineStatus): boolean => level < LEVEL
+export const isTooOld = (status: ByzantineStatus): boolean => status.level < LEVEL || isOutdated(status)
 
 export function signStatus(name: string, status: ByzantineStatus, signatures: SignaturePort): SignedStatus {
   const bytes = STATUS.encode(status)

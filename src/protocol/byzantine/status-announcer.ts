@@ -1,5 +1,6 @@
 import type { Endpoint } from '../../base/types.js'
 import { isSame } from '../../wire/endpoints.js'
+import { RELEASE } from '../../wire/release.js'
 import type { ByzantineEpoch } from './epochs/epoch.js'
 import { LEVEL } from './epochs/upgrade.js'
 import type { ByzantineFrame, ByzantineStatus } from './messages.js'
@@ -90,6 +91,7 @@ export class StatusAnnouncer {
       reportsArrivals: true,
       fillsLink: epoch.transmitter.fillsLink,
       level: LEVEL,
+      release: RELEASE,
       graphLevelSignature: upgrade.announce(isStandingBy, nowMs),
       isStandingBy,
       incumbents: epoch.peers.incumbents,

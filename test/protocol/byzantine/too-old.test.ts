@@ -21,33 +21,36 @@ class Watched extends ByzantineWorld {
   }
 }
 
-/** From now on, these members sign statuses of that level. Returns the function that ends this. */
-function age(apps: readonly App[], level = 2): () => void {
+/** From now on, these members sign statuses with these fields. Returns the function that ends this. */
+function age(apps: readonly App[], fields: object = { level: 2 }): () => void {
   const { encode } = STATUS
   const addresses = apps.map(({ group }) => group.self.endpoint.address)
   const spy = vi
     .spyOn(STATUS, 'encode')
-    .mockImplementation(status => encode(addresses.includes(status.address) ? { ...status, level } : status))
+    .mockImplementation(status => encode(addresses.includes(status.address) ? { ...status, ...fields } : status))
   return () => spy.mockRestore()
 }
 
 const conditionsAt = ({ group }: App) => group.stats().health!.members.map(({ condition }) => condition)
 
-test.each([0, 2])('a member of level %i is named once and ignored, and the others continue', async level => {
-  const world = new Watched()
-  const [a, , , d] = await world.startAll('abcd', { a: world.a })
-  const upgrade = age([d], level)
-  await world.run(2_000)
-  void d.group.send('too old').catch(() => {})
-  await world.talk(a, 2)
-  expect(world.named).toEqual(['d'])
-  expect(conditionsAt(a)).toEqual(['up', 'up', 'up', 'down'])
-  expect([a.texts.length, a.errors]).toEqual([2, []])
-  upgrade()
-  await world.run(2_000)
-  expect(conditionsAt(a)).toEqual(['up', 'up', 'up', 'up'])
-  expect(a.texts).toContain('too old')
-})
+test.each([{ level: 0 }, { level: 2 }, { release: 9 }])(
+  'a member with %o is named once and ignored, and the others continue',
+  async fields => {
+    const world = new Watched()
+    const [a, , , d] = await world.startAll('abcd', { a: world.a })
+    const upgrade = age([d], fields)
+    await world.run(2_000)
+    void d.group.send('too old').catch(() => {})
+    await world.talk(a, 2)
+    expect(world.named).toEqual(['d'])
+    expect(conditionsAt(a)).toEqual(['up', 'up', 'up', 'down'])
+    expect([a.texts.length, a.errors]).toEqual([2, []])
+    upgrade()
+    await world.run(2_000)
+    expect(conditionsAt(a)).toEqual(['up', 'up', 'up', 'up'])
+    expect(a.texts).toContain('too old')
+  },
+)
 
 test('a new member among too old ones says whom to upgrade, and joins once they are', async () => {
   const world = new Watched()

@@ -88,7 +88,7 @@ test('a tree has the bytes that earlier releases read', { tags: 'slow' }, () => 
   fc.assert(property, { seed: 1 })
 })
 
-test('a large tree is encoded and summarized in slices, and earlier releases read it', { tags: 'slow' }, () => {
+test('a large tree is encoded and summarized in slices, and is a plain value', { tags: 'slow' }, () => {
   const state = new Map(Array.from({ length: 20_000 }, (_, i) => [`key ${i}`, new Set([i, new Map([[i, 'value']])])]))
   for (const slices of [packGraph(state), summarizeGraph(state, true)]) expect([...slices].length).toBeGreaterThan(10)
   const bytes = encode({ state })
