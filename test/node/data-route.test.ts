@@ -14,7 +14,7 @@ test.each([
   { name: 'to other hosts does not loop back', members: [FAR], to: [GROUP], loops: false },
   { name: 'is copied for this host', members: [FAR, HERE], to: [GROUP, HERE], loops: false },
   { name: 'within a host is not multicast', members: [HERE], to: [HERE] },
-  { name: 'loops back for an older member on this host', members: [FAR, HERE], takesCopies: false, to: [GROUP] },
+  { name: 'loops back for a member on this host that takes no copies', members: [FAR, HERE], takesCopies: false, to: [GROUP] },
   { name: 'loops back for another address of this host', members: [FAR, ALIAS], to: [GROUP] },
   { name: 'loops back on Windows', system: 'win32', members: [FAR, HERE], to: [GROUP] },
   { name: 'avoids a lasting backlog on Windows', system: 'win32', backlogMs: 101, members: [FAR, HERE], to: [FAR, HERE] },
