@@ -50,7 +50,7 @@ export function exportBuild(): Release {
 }
 
 /** The release before this one. No older one can share a group with this build. */
-const PREVIOUS_VERSION = '0.10.0'
+const PREVIOUS_VERSION = `0.${PREVIOUS_RELEASE}.0`
 
 /**
  * Loads another build of tutti.

@@ -4,7 +4,7 @@ import { type Featured, hasFeature, REQUIRED_FEATURES } from './features.js'
 
 /** The number that this release announces. It is the minor part of the package's version. */
 export const RELEASE = 11
-const PREVIOUS = RELEASE - 1
+export const PREVIOUS_RELEASE = RELEASE - 1
 /** The last release that announces no number. Only their features tell the earlier ones from it. */
 const UNNUMBERED = 10
 
@@ -15,7 +15,7 @@ interface Numbered {
 const releaseOf = ({ release }: Numbered): number => release || UNNUMBERED
 
 /** Whether the sender of an invitation, a profile or a Byzantine status runs a release before the previous one. */
-export const isOutdated = (sender: Numbered): boolean => releaseOf(sender) < PREVIOUS
+export const isOutdated = (sender: Numbered): boolean => releaseOf(sender) < PREVIOUS_RELEASE
 
 /** Whether a process, or some member of a view, lacks a feature of the previous release. */
 export const lacksFeatures = (featured: Featured): boolean => !hasFeature(featured, REQUIRED_FEATURES)
@@ -27,7 +27,7 @@ export function releaseMismatchOf(profile: Numbered & Featured): 'too old' | 'to
 }
 
 /** What the operator of a process that is too old has to do. */
-export const UPGRADE_ADVICE = `Upgrade it to tutti 0.${PREVIOUS} first, or stop all members and upgrade them together`
+export const UPGRADE_ADVICE = `Upgrade it to tutti 0.${PREVIOUS_RELEASE} first, or stop all members and upgrade them together`
 
 /** Why this member stays out of a group. @param names  the members of which one is too old, if they are known */
 export function outdatedGroup(names: readonly string[] = []): string {
@@ -37,7 +37,7 @@ export function outdatedGroup(names: readonly string[] = []): string {
 
 /** What a joiner is told. */
 export const REFUSALS = {
-  'too old': `this release of tutti is too old for the group. Upgrade this member to 0.${PREVIOUS} or 0.${RELEASE}`,
+  'too old': `this release of tutti is too old for the group. Upgrade this member to 0.${PREVIOUS_RELEASE} or 0.${RELEASE}`,
   'too new':
     `the group has members of tutti 0.${RELEASE}, which is too old for this member. ` +
     `Upgrade them to 0.${RELEASE + 1} first, or stop all members and upgrade them together`,
