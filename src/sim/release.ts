@@ -12,6 +12,7 @@ import { runOnce } from '../recipes/run-once.js'
 import { shards } from '../recipes/shards.js'
 import { transactions } from '../recipes/transactions.js'
 import { checkOptions } from '../runtime/options.js'
+import { PREVIOUS_RELEASE } from '../wire/release.js'
 
 /** The build of tutti that a simulated application runs. */
 export interface Release {
