@@ -260,7 +260,7 @@ export class SendManager {
 
   /**
    * Whether the engine has a view that the services have not seen. Their queued sends wait until they have, because
-   * they may have to withdraw some, such as a change that this member's report must not overtake.
+   * they may have to withdraw some, such as an increment of an entry whose owner has just left.
    */
   get #isViewUnseen(): boolean {
     const { latestView, stint } = this.#context

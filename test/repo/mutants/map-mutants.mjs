@@ -1,6 +1,13 @@
 /** Edits that break the lifetimes and the calls of map entries; see mutants.mjs. */
 export const mapMutants = [
   {
+    name: 'maps: sends waiting changes into a view that the copy has not seen',
+    file: 'src/runtime/send-manager.ts',
+    find: 'to === null && this.#isViewUnseen',
+    replace: 'false',
+    tests: ['test/recipes/map/lifetimes.test.ts'],
+  },
+  {
     name: 'maps: rebuilds all closed maps at once',
     file: 'src/services/replica/log/builder-batch.ts',
     find: 'this.#bytes - before > this.#bytesMax',
