@@ -109,11 +109,11 @@ test('topics, transactions and the meta of a stream keep a 64-bit integer', asyn
   expect(await meta).toEqual({ id: { $integer: BigInt(ID) } })
 })
 
-test('an unknown field and a rounded --meta are reported once on standard error, and the commands run', async () => {
-  const input = '{"op":"send","data":"hello","id":"1","saef":true}\n'.repeat(2)
+test('a command with an unknown field is refused, and a rounded --meta is reported on standard error', async () => {
+  const input = '{"op":"send","data":"hello","id":"1","saef":true}\n{"op":"send","data":"hello","id":"2"}\n'
   const { code, stdout, stderr } = await runTutti(['pipe', ...ownGroup(), '--meta', `{"id":${ID}}`], { input })
-  expect([code, stdout.match(/"event":"sent"/g)?.length]).toEqual([0, 2])
-  expect(stderr.match(/unknown field saef \(did you mean safe\?\)/g)).toHaveLength(1)
+  expect([code, stdout.match(/"event":"sent"/g)?.length]).toEqual([0, 1])
+  expect(stdout.match(/unknown field saef \(did you mean safe\?\)/g)).toHaveLength(1)
   expect(stderr).toContain('--meta has an integer beyond 2^53')
 })
 

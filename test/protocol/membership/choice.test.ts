@@ -160,20 +160,18 @@ const SIDES = all({
   weight: [0, 1, 2],
   quorumMin: [1, 2],
   hasQuorum: BOTH,
-  isOfFirstRelease: BOTH,
 })
   .filter(({ log, weight, forks }) => log === 'none' || (weight === 0 && forks !== 1))
   .filter(({ log, weight, forks }) => forks !== PROVISIONAL_FORKS || (log !== 'messages' && weight === 0))
-  .filter(s => !s.isOfFirstRelease || (s.weight === 0 && s.quorumMin === 1 && s.forks !== PROVISIONAL_FORKS))
 type Side = (typeof SIDES)[number]
 
 const isProvisional = ({ forks }: Side) => forks === PROVISIONAL_FORKS
 const confirms = ({ weight, quorumMin }: Side) => weight > 0 && quorumMin > 1
-const isWeighed = ({ log, isOfFirstRelease }: Side) => log === 'none' && !isOfFirstRelease
+const isWeighed = ({ log }: Side) => log === 'none'
 
 function claimOf(side: Side, lineage: string) {
   const substance = side.log === 'none' ? { weight: side.weight, confirms: confirms(side) } : { logged: true }
-  return { lineage, origin: side.origin, forks: side.forks, substance: side.isOfFirstRelease ? undefined : substance }
+  return { lineage, origin: side.origin, forks: side.forks, substance }
 }
 
 /** The coordinator of `a` hears `b`. @param lineages  one letter for each */
@@ -207,16 +205,14 @@ function checkPair(rules: MeetingRules, a: Side, b: Side, ab: string, ba: string
   const must = (holds: boolean, property: string) => demand(holds, property, a, b, own, other)
   const yields = own.act !== 'wait'
   const lead = isWeighed(a) && isWeighed(b) ? a.weight - b.weight : 0
-  const losesQuorumMin = b.isOfFirstRelease && a.quorumMin > 1 && !isProvisional(a)
   const isBound = a.log === 'messages' && a.origin !== b.origin
   must(!yields || other.act === 'wait', 'no two yield to each other')
   must(own.act !== 'join' || b.hasQuorum, 'nobody joins a lineage that cannot admit it')
   if (isBound) must(!yields, 'logged messages are never given up')
-  if (losesQuorumMin && b.log !== 'messages') must(!yields, 'quorumMin stays in effect')
   if (isProvisional(a) && lead < 0) must(yields, 'restarted servers do not replace the state')
   if (!b.hasQuorum) return
   if (a.hasQuorum) {
-    const isReported = [own, other].some(({ reason }) => reason === 'conflict' || reason === 'outdated')
+    const isReported = [own, other].some(({ reason }) => reason === 'conflict')
     must(yields || other.act !== 'wait' || isReported, 'somebody acts')
   } else if (lead > 0) {
     must(!yields, 'a survivor keeps the heavier state')
@@ -258,7 +254,6 @@ test('of three lineages, all yield only if they compare by different rows of the
     return new Map(sides.map(a => [a, new Set(sides.filter(b => yields(a, b)))]))
   }
   const causeOf = (three: Side[]) => {
-    if (three.some(({ isOfFirstRelease }) => isOfFirstRelease)) return 'mixed releases'
     if (new Set(three.map(({ log }) => log)).size > 1) return 'mixed logs'
     const hasFork = three.some(a => three.some(b => a.origin === b.origin && a.forks < b.forks && a.weight < b.weight))
     return hasFork ? 'a heavier fork' : JSON.stringify(three)
@@ -273,5 +268,5 @@ test('of three lineages, all yield only if they compare by different rows of the
       for (const b of first.get(a)!)
         for (const c of second.get(b)!) if (third.get(c)!.has(a)) causes.add(causeOf([a, b, c]))
   }
-  expect([...causes].sort()).toEqual(['a heavier fork', 'mixed logs', 'mixed releases'])
+  expect([...causes].sort()).toEqual(['a heavier fork', 'mixed logs'])
 })

@@ -112,6 +112,8 @@ test.each(['open', 'closed'])(
   { tags: 'slow' },
   async state => {
     const world = new OperatedWorld()
+    // b may begin its checkpoint before it has applied the notice that a has closed the state.
+    if (state === 'closed') allowWarnings('TUTTI_LOG_PINNED')
     const [a, b] = await world.startAll('ab', CHECKPOINTS)
     let sum: Replica<number, number> | undefined
     for (const n of [1, 2]) {

@@ -205,8 +205,9 @@ describe('in a running server', { tags: 'slow' }, () => {
     const world = new MajorityWorld()
     const [a, b] = await world.found()
     await world.fill(a, 60)
+    // That segment has messages, so the checkpoint reads it.
     for (const name of 'ab')
-      damageFile(world.disk(name, 'log'), logFilesOf(world.disk(name, 'log'))[1], 'corrupted', 0.6)
+      damageFile(world.disk(name, 'log'), logFilesOf(world.disk(name, 'log')).at(-2)!, 'corrupted', 0.6)
     world.impair({ delayMs: [20, 20] })
     await world.until(Promise.allSettled([a, b].map(({ group }) => group.checkpoint())))
     await world.run(5_000)
