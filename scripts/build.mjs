@@ -34,7 +34,7 @@ if (!existsSync(STAMP) || !existsSync('build') || readFileSync(STAMP, 'utf8') !=
   for (const folder of ['dist', 'build/types']) rmSync(folder, { recursive: true, force: true })
   await Promise.all([
     // Every `npm ci` builds, so checking the types is left to `npm run typecheck`.
-    runNode('node_modules/typescript-7/bin/tsc', '-p', 'tsconfig.build.json', '--noCheck'),
+    runNode('node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json', '--noCheck'),
     import('./compile.mjs').then(({ compile }) => compile()),
   ])
   for (const source of entryPoints.filter(path => path.endsWith('.ts')))

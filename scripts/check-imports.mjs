@@ -1,7 +1,7 @@
 // Reports imports of files and names that the project does not have, in the code that `npm run typecheck` does not see.
 // Biome's noUnresolvedImports cannot do this, because it does not resolve the package's own name.
 import { join, relative, sep } from 'node:path'
-import ts from 'typescript'
+import ts from 'typescript-6'
 
 const ROOT = join(import.meta.dirname, '..')
 const FOLDERS = ['test', 'scripts', 'bench', 'examples']

@@ -38,7 +38,7 @@ const COMMON = {
   absWorkingDir: join(import.meta.dirname, '..'),
   format: 'esm',
   platform: 'node',
-  target: 'es2022',
+  target: 'node26',
   logLevel: 'warning',
 }
 const OWN_IMPORT = /^tutti(\/|$)/

@@ -39,7 +39,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        node: ['20', '22', '24', '26', latest]
+        node: ["20", "22", "24", "26", latest]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 90
     steps:

@@ -2,7 +2,7 @@ name: Weekly
 
 on:
   schedule:
-    - cron: '43 5 * * 0'
+    - cron: "43 5 * * 0"
   workflow_dispatch:
 
 permissions:

@@ -98,7 +98,7 @@ class CeilingMember {
   #receive(bytes: Uint8Array): void {
     const end = bytes.length
     let reader: PacketReader | undefined
-    for (let at = 0; at < end; ) {
+    for (let at = 0; at < end;) {
       if (validateHeader(bytes, at, end, GROUP_TAG) !== OK) return
       const length = lengthOf(bytes, at)
       const rank = rankOf(bytes, at)

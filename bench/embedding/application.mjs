@@ -25,7 +25,7 @@ const commands = {
   isLeader: () => store.isLeader(),
   stall: block,
   async warmUp(seconds) {
-    for (const untilMs = performance.now() + 1_000 * seconds; performance.now() < untilMs; ) await timedWrite()
+    for (const untilMs = performance.now() + 1_000 * seconds; performance.now() < untilMs;) await timedWrite()
   },
   /** Works for that time. The process with rank 0 also starts writes, and returns the duration of each. */
   async run({ load, rank, seed, seconds, perSecond }) {

@@ -36,7 +36,7 @@ function serveRequests({ rank, untilMs, seed }) {
 
 /** Requests that arrive during a turn are all served in the next one, as a server's ready sockets are. */
 async function serve(workMs, firstMs, gapMs, untilMs) {
-  for (let dueMs = performance.now() + firstMs; dueMs < untilMs; ) {
+  for (let dueMs = performance.now() + firstMs; dueMs < untilMs;) {
     await delay(Math.max(0, dueMs - performance.now()))
     for (const nowMs = performance.now(); dueMs <= nowMs; dueMs += gapMs()) block(workMs)
   }

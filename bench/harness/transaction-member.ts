@@ -14,8 +14,7 @@ export interface TransactionSettings {
 
 /** A load is answered with the calls per second, and 'usage' with a `Usage`. */
 export type TransactionCommand =
-  | 'usage'
-  | { readonly subject: Protocol | 'map.set'; readonly seconds: number; readonly inFlight: number }
+  'usage' | { readonly subject: Protocol | 'map.set'; readonly seconds: number; readonly inFlight: number }
 
 export interface Usage {
   /** The CPU time since the last 'usage' command. */

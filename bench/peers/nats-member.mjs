@@ -18,7 +18,7 @@ let meter
 
 async function publish() {
   const data = new Uint8Array(messageBytes)
-  for (let flushed; ; ) {
+  for (let flushed; ;) {
     for (let i = 0; i < FLUSH_MESSAGES; i++) connection.publish('feed', data)
     const before = flushed
     // This fails when the server ends, after the measurement.

@@ -26,7 +26,7 @@ export class FrameSplitter {
   }
 
   push(chunk: Buffer): void {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const bytes = Math.min(this.#fieldBytes - this.#partialBytes, chunk.length - at)
       if (bytes === this.#fieldBytes) this.#take(chunk, at)
       else this.#collect(chunk, at)

@@ -26,7 +26,7 @@ spec:
           command: [node, member.mjs]
           env:
             - { name: PEERS, value: orders-peers }
-            - { name: SERVERS, value: '3' }
+            - { name: SERVERS, value: "3" }
             - name: TUTTI_SECRET
               valueFrom:
                 secretKeyRef: { name: orders, key: secret }

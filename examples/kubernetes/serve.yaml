@@ -23,9 +23,9 @@ spec:
         - name: orders
           image: registry.example.com/orders:1
           command: [node_modules/.bin/tutti, serve, orders]
-          args: ['--servers=$(SERVERS)', '--peers=orders-peers', '--log=/data/log', '--http=0.0.0.0:7476']
+          args: ["--servers=$(SERVERS)", "--peers=orders-peers", "--log=/data/log", "--http=0.0.0.0:7476"]
           env:
-            - { name: SERVERS, value: '3' }
+            - { name: SERVERS, value: "3" }
             - name: TUTTI_SECRET
               valueFrom:
                 secretKeyRef: { name: orders, key: secret }
@@ -83,7 +83,7 @@ spec:
             periodSeconds: 2
           lifecycle:
             preStop: # the service needs a moment to stop sending requests here
-              exec: { command: [node, -e, 'setTimeout(() => {}, 15000)'] }
+              exec: { command: [node, -e, "setTimeout(() => {}, 15000)"] }
 ---
 apiVersion: v1
 kind: Service

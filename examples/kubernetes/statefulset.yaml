@@ -25,7 +25,7 @@ spec:
           command: [node, member.mjs]
           env:
             - { name: PEERS, value: orders-peers }
-            - { name: SERVERS, value: '3' }
+            - { name: SERVERS, value: "3" }
             - { name: LOG_DIR, value: /data/log }
             - name: POD_NAME
               valueFrom:

@@ -247,7 +247,7 @@ export class Delivery {
     const spansEnd = 2 * this.#packets
     for (let i = 0; i < spansEnd; i += 2) {
       const end = spans[i + 1]
-      for (let at = spans[i]; at < end; ) {
+      for (let at = spans[i]; at < end;) {
         const length = lengthAt(bytes, at)
         at += PREFIX_BYTES
         take(bytes, at, length, this)

@@ -326,13 +326,7 @@ export interface Standing {
 }
 
 export type ReportedCounter =
-  | 'messagesIn'
-  | 'messagesOut'
-  | 'nacksSent'
-  | 'nacksSuppressed'
-  | 'repairsSent'
-  | 'windowClosings'
-  | 'droppedPackets'
+  'messagesIn' | 'messagesOut' | 'nacksSent' | 'nacksSuppressed' | 'repairsSent' | 'windowClosings' | 'droppedPackets'
 
 /** What holds a sender back: the network, a member that reads too slowly, or the sender's own `bytesPerSecondMax`. */
 export type SendLimit = 'network' | 'reader' | 'cap'

@@ -26,7 +26,7 @@ export async function* blocksIn(
     naming(disk, name, () => disk.read(name, at, Math.min(length, end() - at)))
   let wanted = Math.min(chunkBytes, FIRST_CHUNK_BYTES)
   let ahead: Promise<Uint8Array> | undefined
-  for (let at = FILE_HEADER_BYTES; at < end(); ) {
+  for (let at = FILE_HEADER_BYTES; at < end();) {
     const bytes = await (ahead ?? read(at, wanted))
     const whole = wholeBlockBytes(bytes)
     // The disk reads the next chunk while this one is checked. If the caller never gets there, its error is no matter.
@@ -34,7 +34,7 @@ export async function* blocksIn(
     ahead = readsAhead ? read(at + whole, chunkBytes) : undefined
     const settled = ahead?.catch(NOTHING)
     try {
-      for (let used = 0; used < whole; ) {
+      for (let used = 0; used < whole;) {
         const block = readBlock(bytes, used, salt)
         if (block === undefined) return
         used += block.bytes

@@ -71,7 +71,7 @@ export function readBlock(bytes: Uint8Array, at: number, salt: number): Block | 
   if (end > bytes.length || crc32(bytes.subarray(at + CHECKED_AT, end)) !== readU32(bytes, at + 4)) return undefined
   const first = readU48(bytes, at + 12)
   const records: LogRecord[] = []
-  for (let i = at + BLOCK_HEADER_BYTES; i < end; ) {
+  for (let i = at + BLOCK_HEADER_BYTES; i < end;) {
     const from = i + RECORD_HEADER_BYTES
     i = from + (from > end ? 0 : readU32(bytes, from - 4))
     if (i > end) return undefined

@@ -50,7 +50,7 @@ async function* joined(blocks: AsyncIterable<EncodedBlock>): AsyncGenerator<Uint
   let used = 0
   for await (const { pieces } of blocks) {
     for (const piece of pieces) {
-      for (let at = 0; at < piece.length; ) {
+      for (let at = 0; at < piece.length;) {
         const bytes = piece.subarray(at, at + WRITE_BYTES - used)
         part.set(bytes, used)
         at += bytes.length

@@ -71,7 +71,7 @@ export class DiskReserve {
 
   /** @param failure  the error of the first attempt */
   async #retry<T>(write: () => Promise<T>, failure: unknown, isNeeded: () => boolean): Promise<T> {
-    for (let attempts = 0, error = failure; ; ) {
+    for (let attempts = 0, error = failure; ;) {
       if (!isFullError(error)) throw error
       this.#becomeFull()
       await this.#refilling

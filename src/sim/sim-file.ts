@@ -59,7 +59,7 @@ export class SimFile {
     for (const { at, bytes, isCut } of changes) {
       const share = random.pick([0, 0.5, 1])
       if (isCut && random.chance(share)) this.truncate(at)
-      for (let from = 0; from < bytes.length; ) {
+      for (let from = 0; from < bytes.length;) {
         const to = Math.min(bytes.length, from + SECTOR_BYTES - ((at + from) % SECTOR_BYTES))
         if (random.chance(share)) this.write(bytes.subarray(from, to), at + from)
         from = to

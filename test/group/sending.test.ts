@@ -198,7 +198,7 @@ describe('a closed window', () => {
       const [a, b] = await membersOf(sim, ['a', 'b'])
       const iterator = b[Symbol.asyncIterator]()
       const reading = (async () => {
-        for (let length = 0; length !== bytes; ) {
+        for (let length = 0; length !== bytes;) {
           const { value } = await iterator.next()
           length = value.type === 'message' ? value.length : 0
         }

@@ -22,7 +22,7 @@ let packetCount = 0
 /** Runs the brokers, which need real turns, and the simulated group until both are idle. */
 export async function settle(sim: Simulation, groups: readonly Group[]): Promise<void> {
   const activity = () => groups.reduce((sum, group) => sum + group.stats().messagesIn, packetCount)
-  for (let idle = 0; idle < 3; ) {
+  for (let idle = 0; idle < 3;) {
     const before = activity()
     for (let i = 0; i < 4; i++) await nextTurn()
     await sim.run(10)

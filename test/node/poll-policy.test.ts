@@ -10,7 +10,7 @@ type Traffic = (nowMs: number, sinceMs: number, isPolling: boolean) => [full: nu
 /** Reads every 0.1 ms while the socket is watched, and every millisecond otherwise. Returns the share of the polling. */
 function run(policy: PollPolicy, fromMs: number, toMs: number, traffic: Traffic): number {
   let polledMs = 0
-  for (let tick = 10 * fromMs; tick < 10 * toMs; ) {
+  for (let tick = 10 * fromMs; tick < 10 * toMs;) {
     const { isPolling } = policy
     const ticks = isPolling ? 10 : 1
     tick += ticks

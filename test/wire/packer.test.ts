@@ -75,7 +75,7 @@ function read(packets: readonly Uint8Array[], messageBytesMax = 1_000_000) {
   const fragments = new Fragments(3, messageBytesMax, assembly, {
     onDelivered: ({ bytes }, offset, end, count) => {
       const before = messages.length
-      for (let at = offset; at < end; ) {
+      for (let at = offset; at < end;) {
         const length = readU32(bytes, at)
         messages.push(bytes.subarray(at + PREFIX_BYTES, at + PREFIX_BYTES + length))
         at += PREFIX_BYTES + length

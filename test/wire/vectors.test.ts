@@ -95,7 +95,7 @@ describe.each([...data, ...tell])('messages: $name', stream => {
     const messages: string[][] = []
     const sink = {
       onDelivered: ({ bytes }: Slab, offset: number, end: number) => {
-        for (let at = offset; at < end; ) {
+        for (let at = offset; at < end;) {
           const length = readU32(bytes, at)
           messages.push(toHex(bytes.subarray(at + PREFIX_BYTES, at + PREFIX_BYTES + length)))
           at += PREFIX_BYTES + length

@@ -41,7 +41,7 @@ export class FileWriter extends Writable {
   }
 
   async #write(bytes: Buffer): Promise<void> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       if (this.#unsyncedBytes >= this.#stepBytes) {
         await this.#syncing
         this.#syncing = this.#sync(this.#unsyncedBytes)

@@ -57,12 +57,7 @@ interface Refusal {
 }
 
 export type MessageCommand =
-  | Queued
-  | SnapshotCommand
-  | CheckpointCommand
-  | { readonly op: 'leave' }
-  | { readonly op: 'reform' }
-  | Refusal
+  Queued | SnapshotCommand | CheckpointCommand | { readonly op: 'leave' } | { readonly op: 'reform' } | Refusal
 
 /** A command that waits for the group. */
 export type Queued = SendCommand | TellCommand | ExtensionCommand | { readonly op: 'stats'; readonly id?: undefined }

@@ -53,7 +53,7 @@ function* headsOf(text: string): Generator<string> {
 
 /** Skips comments, and yields a single quotation mark in place of any quoted text. */
 function* tokensOf(text: string): Generator<string> {
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     TOKEN.lastIndex = at
     const token = TOKEN.exec(text)?.[0]
     if (token === undefined) return
@@ -71,7 +71,7 @@ function* tokensOf(text: string): Generator<string> {
 function endOfComment(text: string, from: number): number {
   const mark = /\/\*|\*\//g
   mark.lastIndex = from
-  for (let depth = 1; depth > 0; ) {
+  for (let depth = 1; depth > 0;) {
     const found = mark.exec(text)
     if (found === null) return text.length
     depth += found[0] === '/*' ? 1 : -1

@@ -50,7 +50,7 @@ export async function* decodeBackup(chunks: AsyncIterable<Uint8Array>, name: str
   const input = new Input(chunks)
   try {
     checkFirstLine(Buffer.from(await input.take(FIRST_LINE.length)).toString('latin1'), name)
-    for (let next = 1; ; ) {
+    for (let next = 1; ;) {
       const { offset } = input
       const head = await input.take(BLOCK_HEADER_BYTES)
       if (head.length < BLOCK_HEADER_BYTES) throw damaged(name, `is incomplete: it ends after ${input.offset} bytes`)
@@ -93,7 +93,7 @@ class Input {
   /** Returns fewer bytes only at the end of the stream. */
   async take(length: number): Promise<Uint8Array> {
     const pieces: Uint8Array[] = []
-    for (let left = length; left > 0; ) {
+    for (let left = length; left > 0;) {
       if (this.#rest.length === 0) {
         const { done, value } = await this.#chunks.next()
         if (done) break

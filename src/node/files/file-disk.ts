@@ -100,7 +100,7 @@ class FileDisk implements Disk {
     const fd = await this.#calls.call('open', join(this.path, name), constants.O_RDONLY)
     try {
       const parts: Buffer[] = []
-      for (let filled = 0; filled < length; ) {
+      for (let filled = 0; filled < length;) {
         const part = await this.#calls.read(fd, length - filled, at + filled)
         if (part.length === 0) break
         parts.push(part)

@@ -20,7 +20,7 @@ export class OpenFile implements DiskFile {
     // If the disk becomes full in the middle, the system writes a part and reports no error. The attempt to write the
     // rest does.
     let rest = pieces
-    for (let offset = at; rest.length > 0; ) {
+    for (let offset = at; rest.length > 0;) {
       const { bytes, sync } = await this.#calls.write(this.#fd, rest, offset, willSync)
       this.#isSynced = sync !== undefined
       this.#syncError ??= sync?.error

@@ -168,7 +168,7 @@ export class FaultyNetwork extends NetworkDecorator {
 /** Cuts a datagram into its packets by the length in each header. Bytes without a valid length count as one packet. */
 function packetsOf(datagram: Uint8Array): Uint8Array[] {
   const packets: Uint8Array[] = []
-  for (let at = 0; at < datagram.length; ) {
+  for (let at = 0; at < datagram.length;) {
     const length = lengthOf(datagram, at)
     const end = length >= HEADER_BYTES ? at + length : datagram.length
     packets.push(datagram.subarray(at, end))

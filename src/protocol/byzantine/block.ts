@@ -73,7 +73,7 @@ export interface ChannelRun {
 /** Returns null if the block is malformed. It then has no messages, at any member. */
 export function readBlock(block: Uint8Array, messageBytesMax: number): ChannelRun[] | null {
   const runs: ChannelRun[] = []
-  for (let at = 0; at < block.length; ) {
+  for (let at = 0; at < block.length;) {
     const begin = at + RUN_HEADER_BYTES
     if (begin > block.length || runs.length === RUNS_MAX) return null
     const end = begin + readU32(block, at + 4)
@@ -88,7 +88,7 @@ export function readBlock(block: Uint8Array, messageBytesMax: number): ChannelRu
 function readRun(block: Uint8Array, begin: number, end: number, messageBytesMax: number): ChannelRun | null {
   const spans: number[] = []
   let count = 0
-  for (let at = begin; at < end; ) {
+  for (let at = begin; at < end;) {
     const spanAt = at
     const before = count
     while (at < end && at - spanAt < SPAN_BYTES) {

@@ -317,7 +317,7 @@ export class Flight {
   #countUpTo(seq: number): number {
     const requests = this.#requests
     let count = 0
-    for (let end = requests.length; count < end; ) {
+    for (let end = requests.length; count < end;) {
       const middle = (count + end) >> 1
       if (distance(seq, requests[middle].seq) >= 0) count = middle + 1
       else end = middle

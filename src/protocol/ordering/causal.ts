@@ -102,7 +102,7 @@ export class CausalOrder implements OrderClass {
   }
 
   drain(): void {
-    for (let before = -1; this.waiting > 0 && before !== this.waiting; ) {
+    for (let before = -1; this.waiting > 0 && before !== this.waiting;) {
       before = this.waiting
       for (const [rank, lane] of this.#lanes.entries()) if (lane !== undefined) this.#drain(rank, lane)
     }

@@ -183,7 +183,7 @@ export class SealedNetwork extends NetworkDecorator {
     const train = this.#scratch
     const end = offset + length
     this.#session.advance(this.#options.clock.now())
-    for (let at = offset, filled = 0; at < end; ) {
+    for (let at = offset, filled = 0; at < end;) {
       const part = Math.min(packetBytes, end - at)
       this.#session.seal(kind, bytes, at, part, train, filled)
       at += part

@@ -30,7 +30,7 @@ export class BackupSender {
   /** Sends the next batch. Never rejects. */
   async more(): Promise<void> {
     try {
-      for (let bytes = 0; bytes < BATCH_BYTES; ) {
+      for (let bytes = 0; bytes < BATCH_BYTES;) {
         const { done, value } = await this.#chunks.next()
         const message = done ? BACKUP_TRANSFER.end() : BACKUP_TRANSFER.part(value)
         if (!(await this.#sender.send(message)) || done) return this.end()

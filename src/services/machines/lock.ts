@@ -20,8 +20,7 @@ export type LockQueues = Map<string, LockQueue>
 
 /** `gone`: incarnation of a member that can no longer act for the group. */
 export type LockChange =
-  | { readonly name: string; readonly id: string; readonly isFree: boolean }
-  | { readonly gone: string }
+  { readonly name: string; readonly id: string; readonly isFree: boolean } | { readonly gone: string }
 
 /** A change without an effect: no claim has this id. */
 export const LOCK_BARRIER: LockChange = { name: '', id: '', isFree: true }

@@ -86,7 +86,7 @@ const isBlock = tupleOf(
 )
 
 function* blocksOf(all: readonly RetainedValue[]): Generator<Uint8Array> {
-  for (let next = 0; next < all.length; ) {
+  for (let next = 0; next < all.length;) {
     const [publishers, values]: Block = [[], []]
     const places = new Map<Member, number>()
     for (let size = 0; next < all.length && size < BLOCK_BYTES; next++) {

@@ -40,7 +40,7 @@ export class PacketNamer {
     if (protocol === 'outsider') return [`replayed or forged, ${plain.length} B`]
     if (plain.length === 0) return ['challenge, response or notice of the encryption']
     const names: string[] = []
-    for (let at = 0; at < plain.length; ) {
+    for (let at = 0; at < plain.length;) {
       const packet = plain.subarray(at, at + Math.max(HEADER_BYTES, lengthOf(plain, at)))
       names.push(this.#nameOf(protocol, packet))
       at += packet.length

@@ -335,7 +335,7 @@ export class SimCluster<App extends Application = Application> {
   async settle({ calmMs = 0, msMax = 45_000, also = () => true }: SettleOptions = {}): Promise<boolean> {
     const { sim } = this
     const endMs = sim.nowMs + msMax
-    for (let calmLooks = 0; calmLooks === 0 || calmLooks * LOOK_MS < calmMs; ) {
+    for (let calmLooks = 0; calmLooks === 0 || calmLooks * LOOK_MS < calmMs;) {
       if (calmLooks === 0 && sim.nowMs >= endMs) return false
       this.start()
       await sim.run(LOOK_MS)

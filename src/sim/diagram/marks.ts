@@ -18,16 +18,7 @@ export type Mark =
  * loss to its receiver is a `hint`.
  */
 export type PacketType =
-  | 'data'
-  | 'repair'
-  | 'nack'
-  | 'order'
-  | 'ballot'
-  | 'transfer'
-  | 'commit'
-  | 'vote'
-  | 'hint'
-  | 'status'
+  'data' | 'repair' | 'nack' | 'order' | 'ballot' | 'transfer' | 'commit' | 'vote' | 'hint' | 'status'
 
 interface OnLane {
   readonly atMs: number

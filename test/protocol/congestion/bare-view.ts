@@ -93,7 +93,7 @@ export class BareView {
   }
 
   run(ms: number): void {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) this.#step()
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) this.#step()
   }
 
   /** Member `rank` sends so many messages. Returns their rate per second until all members have delivered them. */
@@ -131,7 +131,7 @@ export class BareView {
   #turn(host: Host): void {
     const { streams, environment } = host
     const { outbox, bulkStreams } = environment
-    for (let isOver = false; !isOver; ) {
+    for (let isOver = false; !isOver;) {
       bulkStreams.endTurn()
       streams.endTurn(this.nowMs)
       streams.out.emitDrain()

@@ -43,7 +43,7 @@ export class MajorityWorld extends SeatedWorld {
   /** Sends durable messages one at a time for `ms`, and returns the longest wait. */
   async longestWrite(writer: Application, ms: number, bytes = 100): Promise<number> {
     let longestMs = 0
-    for (const untilMs = this.nowMs + ms; this.nowMs < untilMs; ) {
+    for (const untilMs = this.nowMs + ms; this.nowMs < untilMs;) {
       const fromMs = this.nowMs
       await this.confirm(writer, `${fromMs}`.padEnd(bytes))
       longestMs = Math.max(longestMs, this.nowMs - fromMs)

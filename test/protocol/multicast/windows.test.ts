@@ -172,8 +172,7 @@ describe('receive window', () => {
               last = Math.max(last, next - 1)
             } else if ('release' in step) {
               window.release(plus(first, released + 1 + step.release))
-              for (const end = Math.min(released + 1 + step.release, next - 1); released < end; )
-                held.delete(++released)
+              for (const end = Math.min(released + 1 + step.release, next - 1); released < end;) held.delete(++released)
             } else {
               const n = released + 1 + step.announce
               expect(window.extendTo(plus(first, n))).toBe(n - released <= CAPACITY)

@@ -94,7 +94,7 @@ function read(packets: readonly Uint8Array[]) {
   let of = 0
   const sink = {
     onDelivered: ({ bytes }: Slab, offset: number, end: number) => {
-      for (let at = offset; at < end; ) {
+      for (let at = offset; at < end;) {
         const length = readU32(bytes, at)
         const text = Buffer.from(bytes.subarray(at + PREFIX_BYTES, at + PREFIX_BYTES + length)).toString('latin1')
         messages.set(of, [...(messages.get(of) ?? []), text])

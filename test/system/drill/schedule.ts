@@ -48,7 +48,7 @@ export function scheduleOf(seed: number, program: Program, seconds: number): Sch
   const layout = drawLayout(random, program)
   const lateLinks = random.chance(0.2) ? { hosts: oneOrAll(random), forMs: drawMs(random, 4_000) } : undefined
   const episodes: Episode[] = []
-  for (let leftMs = seconds * 1000; leftMs > BREAK_MS || episodes.length === 0; ) {
+  for (let leftMs = seconds * 1000; leftMs > BREAK_MS || episodes.length === 0;) {
     const episode = drawEpisode(random, layout, leftMs)
     episodes.push(episode)
     const ends = episode.map(

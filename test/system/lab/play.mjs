@@ -19,7 +19,7 @@ export async function play(file, env, ...flags) {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.kill(-child.pid, signal))
   const [code] = await once(child, 'exit')
   process.exitCode = code ?? 1
-  for (const endMs = performance.now() + REMOVE_MS_MAX; isAlive(-child.pid) && performance.now() < endMs; )
+  for (const endMs = performance.now() + REMOVE_MS_MAX; isAlive(-child.pid) && performance.now() < endMs;)
     await delay(POLL_MS)
 }
 

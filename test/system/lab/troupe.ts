@@ -147,7 +147,7 @@ export class Troupe {
    */
   async allDeliverAll(seconds = 20): Promise<void> {
     await this.until('all sends answered', () => this.running.every(member => member.unanswered === 0), seconds)
-    for (let before = Number.NaN; before !== this.exclusions; ) {
+    for (let before = Number.NaN; before !== this.exclusions;) {
       await this.inOneView()
       before = this.exclusions
       const last = this.#sendLast()

@@ -303,7 +303,7 @@ export class Agreement {
     const approvedMs = this.#host.approvals.certified?.sinceMs ?? Number.POSITIVE_INFINITY
     const sinceMs = Math.max(Math.min(claimedMs ?? Number.POSITIVE_INFINITY, approvedMs), this.#voterSinceMs)
     // The timeout comes first, or a primary that censors would get this member's vote at every new height.
-    for (let round = -1; round !== consensus.round; ) {
+    for (let round = -1; round !== consensus.round;) {
       round = consensus.round
       if (this.#pacemaker.pollTimeout(consensus, sinceMs, this.#host.skips(consensus.primary, nowMs), nowMs))
         consensus.timeOut()

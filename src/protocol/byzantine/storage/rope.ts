@@ -27,7 +27,7 @@ export class Rope {
   /** The last chunk that starts at or before that offset. */
   #indexOf(offset: number): number {
     let low = 0
-    for (let high = this.#starts.length; high - low > 1; ) {
+    for (let high = this.#starts.length; high - low > 1;) {
       const middle = (low + high) >>> 1
       if (this.#starts[middle] <= offset) low = middle
       else high = middle

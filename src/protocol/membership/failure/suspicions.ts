@@ -110,7 +110,7 @@ export class Suspicions {
     const excluded = new Set<number>(this.#since.get(this.#self)?.keys())
     for (const rank of this.#since.keys()) if (rank !== this.#self && this.#isDeaf(rank, nowMs)) excluded.add(rank)
     // A member that stays after all may confirm the suspicion of others, so repeat until nothing changes.
-    for (let before = -1; before !== excluded.size; ) {
+    for (let before = -1; before !== excluded.size;) {
       before = excluded.size
       const staying = [...this.#since.keys()].filter(rank => !excluded.has(rank))
       const reportersMin = Math.min(2, this.#size - excluded.size)

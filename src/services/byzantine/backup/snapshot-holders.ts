@@ -40,7 +40,7 @@ export class SnapshotHolders {
   take({ decision, blocks, runs }: ParsedEntry, roster: Roster): void {
     for (const [i, block] of blocks.entries()) {
       for (const { spans } of runs[i]?.filter(({ channel }) => channel === STATES) ?? []) {
-        for (let at = spans[0]; at < spans.at(-2)!; ) {
+        for (let at = spans[0]; at < spans.at(-2)!;) {
           const begin = at + LENGTH_BYTES
           at = begin + readU32(block, at)
           const message = STATE_MESSAGE.read(block.subarray(begin, at))

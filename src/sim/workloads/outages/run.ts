@@ -136,7 +136,7 @@ class OutagesRun {
   async #until(isMet: () => boolean, msMax: number, holdMs = 0): Promise<boolean> {
     const { sim, cluster } = this.#site
     const endMs = sim.nowMs + msMax
-    for (let heldMs = 0; ; ) {
+    for (let heldMs = 0; ;) {
       this.#site.supervise()
       for (const application of cluster.applications) application.prove()
       heldMs = isMet() ? heldMs + LOOK_MS : 0
