@@ -31,6 +31,7 @@ const LAYERS = {
   inspect: {},
   columns: {},
   version: { node: true },
+  'node-version': { layers: ['errors'] },
   recent: {},
   'foreign-group': {},
   'pattern-tree': {},
@@ -39,7 +40,6 @@ const LAYERS = {
   async: { layers: ['errors'], node: true },
   'async-scope': { node: true },
   reader: { layers: ['async', 'types'] },
-  'on-demand-storage': { node: true },
   input: { layers: ['errors', 'types'], node: true },
   'unknown-options': { layers: ['errors'] },
   slab: { layers: ['errors'] },
@@ -102,7 +102,6 @@ const LAYERS = {
       ...BELOW_RUNTIME,
       'compat',
       'copies',
-      'on-demand-storage',
       'pattern-tree',
       'runtime',
       'paxos',
@@ -150,6 +149,7 @@ const LAYERS = {
   sim: {
     layers: [
       ...BELOW_RUNTIME,
+      'node-version',
       'network-decorator',
       'pattern-tree',
       'seal',
@@ -169,7 +169,7 @@ const LAYERS = {
     packages: ['pino'],
   },
   index: {
-    layers: [...BELOW_RUNTIME, 'seal', 'byzantine', 'runtime', 'services', 'group', 'node'],
+    layers: [...BELOW_RUNTIME, 'node-version', 'seal', 'byzantine', 'runtime', 'services', 'group', 'node'],
     node: true,
   },
   'byzantine-backups': {
@@ -178,6 +178,7 @@ const LAYERS = {
   'log-directory': {
     layers: [
       'errors',
+      'node-version',
       'input',
       'unknown-options',
       'ports',

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import { readPath } from './base/input/paths.js'
+import { checkNodeVersion } from './base/node-version.js'
 import type { NetworkPort } from './base/ports.js'
 import { waitingToJoin } from './group/diagnostics.js'
 import type { Group } from './group/group.js'
@@ -22,6 +23,8 @@ import { NodeRandom } from './node/process/node-random.js'
 import type { JoinOptions } from './runtime/join-options.js'
 import { warn } from './runtime/logger.js'
 import { address6Of, addressOf, type CheckedOptions, checkOptions } from './runtime/options.js'
+
+checkNodeVersion()
 
 /**
  * Joins the group with the name `group`, or founds it if there is none. Resolves when this member is in a view that has

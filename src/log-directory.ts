@@ -5,6 +5,7 @@
 
 import { optionError } from './base/errors.js'
 import { readPath } from './base/input/paths.js'
+import { checkNodeVersion } from './base/node-version.js'
 import { type BackupSummary, isByzantineBackup, openWholeBackup, verifyBackup } from './log/backup/reader.js'
 import { restore } from './log/backup/restore.js'
 import { copyStoppedLog } from './log/backup/stopped.js'
@@ -23,6 +24,8 @@ import { NodeClock } from './node/process/node-clock.js'
 import { NodeRandom } from './node/process/node-random.js'
 import type { ByzantineBackupOptions, ByzantineInspectOptions } from './runtime/byzantine-backup-options.js'
 import { checkRestoreOptions, type RestoreOptions } from './runtime/restore-options.js'
+
+checkNodeVersion()
 
 /** Reads the log in a directory, even while a member uses it, and returns what is in it. */
 export async function inspectLog(dir: string): Promise<LogSummary> {

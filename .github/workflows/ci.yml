@@ -19,7 +19,7 @@ jobs:
     timeout-minutes: 120
     # .ci/run installs Debian's packages, and builds network namespaces as root.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4
@@ -39,7 +39,7 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        node: ["20", "22", "24", "26", latest]
+        node: ["26", latest]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 90
     steps:

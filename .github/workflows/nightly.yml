@@ -89,7 +89,7 @@ jobs:
     timeout-minutes: 240
     # .ci/run installs Debian's packages, and builds network namespaces as root.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4

@@ -64,7 +64,6 @@ export class PacketReader {
 
   #gather(from: number, end: number): number {
     const length = Math.min(this.#missing, end - from)
-    // This is twice as fast as Buffer.copy or subarray in Node 20.
     this.#slab.set(new Uint8Array(this.#buffer, this.#base + from, length), this.#slabAt)
     this.#slabAt += length
     this.#missing -= length

@@ -80,7 +80,6 @@ export class TrainWriter {
     finishPacket(memory, at, packetBytes)
   }
 
-  /** This is twice as fast as `subarray` in Node 20. */
   #part(from: number, length: number): Uint8Array {
     return new Uint8Array(this.#message.buffer, this.#message.byteOffset + from, length)
   }

@@ -15,15 +15,9 @@ export class Forked<Answer> {
    *   or the URL of a file elsewhere
    * @param settings  the only argument of the process, as JSON
    * @param launcher  program and arguments that start the process, for example in a network namespace
-   * @param node  the executable of Node.js
    */
-  constructor(
-    file: string | URL,
-    settings: unknown,
-    launcher: readonly string[] = [],
-    node: string = process.execPath,
-  ) {
-    const [execPath, ...execArgv] = [...launcher, node]
+  constructor(file: string | URL, settings: unknown, launcher: readonly string[] = []) {
+    const [execPath, ...execArgv] = [...launcher, process.execPath]
     const program = typeof file === 'string' ? distFile(`bench/harness/${file}`) : file
     this.#process = fork(program, [JSON.stringify(settings)], {
       // The settings alone decide whether a group is encrypted.

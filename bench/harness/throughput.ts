@@ -48,11 +48,9 @@ export interface WorkloadResult extends Shape, Way {
   readonly stats: readonly Stats[]
 }
 
-/** Hosts of the members, where they do not use the loopback interface or this process's Node.js. */
+/** Hosts of the members, where they do not use the loopback interface. */
 export interface Hosts {
   readonly interface: string
-  /** The executable of Node.js. Default: the one that runs this process. */
-  readonly node?: string
   /** Program and arguments that start a command on host `i`. */
   launcher(i: number): readonly string[]
 }
@@ -144,7 +142,7 @@ export function forkMembers(shape: Shape, way: Way, hosts?: Hosts): Forked<Sampl
   }
   return Array.from(
     { length: shape.members },
-    (_, rank) => new Forked<Sample>('member.js', { ...settings, rank }, hosts?.launcher(rank), hosts?.node),
+    (_, rank) => new Forked<Sample>('member.js', { ...settings, rank }, hosts?.launcher(rank)),
   )
 }
 

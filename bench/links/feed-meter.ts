@@ -37,8 +37,7 @@ export class FeedMeter {
   }
 
   onArrival(from: string, serial: number, nowMs: number): void {
-    const arrivalsMs = this.#arrivalsMs.get(from) ?? []
-    this.#arrivalsMs.set(from, arrivalsMs)
+    const arrivalsMs = this.#arrivalsMs.getOrInsertComputed(from, () => [])
     arrivalsMs[serial] = nowMs - this.#startMs
   }
 

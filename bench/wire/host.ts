@@ -67,7 +67,7 @@ async function openTutti({ build, addresses, rank, hasPeers, isSealed }: WireHos
 async function openTcp({ addresses, rank }: WireHostSettings): Promise<Flood> {
   if (rank > 0) {
     const splitter = new FrameSplitter(receive)
-    const server = createServer(socket => socket.on('data', chunk => splitter.push(chunk)).on('error', fail))
+    const server = createServer(socket => socket.on('data', (chunk: Buffer) => splitter.push(chunk)).on('error', fail))
     await once(server.listen(TCP_PORT, addresses[rank]), 'listening')
   }
   return message => {

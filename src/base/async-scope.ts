@@ -10,14 +10,10 @@ type Callback = (...args: never[]) => unknown
  */
 export class AsyncScope {
   readonly #origin = new AsyncResource('tutti')
-  #runningId = -1
+  readonly #id = this.#origin.asyncId()
 
   run<Result>(act: () => Result): Result {
-    if (this.#isRunning) return act()
-    // Before Node.js 24, `enterWith` changes the running resource. With a copy, that ends with this run.
-    const copy = this.#origin.runInAsyncScope(newResource)
-    this.#runningId = copy.asyncId()
-    return copy.runInAsyncScope(act)
+    return this.#isRunning ? act() : this.#origin.runInAsyncScope(act)
   }
 
   /** Makes the listeners of that emitter run in this scope. */
@@ -46,11 +42,9 @@ export class AsyncScope {
 
   get #isRunning(): boolean {
     // Bun has no ids, and always returns 0.
-    return this.#runningId > 0 && executionAsyncId() === this.#runningId
+    return this.#id > 0 && executionAsyncId() === this.#id
   }
 }
-
-const newResource = (): AsyncResource => new AsyncResource('tutti')
 
 /** Makes a function run in the current context, whoever calls it. `AsyncResource.bind` is far slower. */
 export function bound<Args extends unknown[], Result>(callback: (...args: Args) => Result): (...args: Args) => Result {

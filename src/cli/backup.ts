@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander'
 import { type Group, TuttiError } from 'tutti'
 import { type BackupSummary, type ByzantineBackupOptions, backupLog } from 'tutti/log'
-import { deferred, onAbort } from '../base/async.js'
+import { onAbort } from '../base/async.js'
 import { writeBackupFile } from '../node/files/backup-files.js'
 import { thousands, wrapped } from './columns.js'
 import { exitOnInterruption, interruption } from './interruption.js'
@@ -116,7 +116,7 @@ async function backupGroup(name: string, file: string, flags: BackupFlags): Prom
 async function* withoutStall<T>(chunks: AsyncIterable<T>, timeoutMs: number, error: Error): AsyncGenerator<T> {
   const iterator = chunks[Symbol.asyncIterator]()
   for (;;) {
-    const next = deferred<IteratorResult<T>>()
+    const next = Promise.withResolvers<IteratorResult<T>>()
     const timer = setTimeout(next.reject, timeoutMs, error)
     iterator.next().then(next.resolve, next.reject)
     const { done, value } = await next.promise.finally(() => clearTimeout(timer))

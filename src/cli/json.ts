@@ -8,13 +8,11 @@ interface ExactInteger {
   readonly $integer: bigint
 }
 
-/** Node.js 20 gives no access to the text of a number. So the digits pass through JSON in a string with this prefix. */
+/** In a copy, an exact integer passes through JSON as an object with this key, so that no number becomes one. */
 const MARK = randomUUID()
-const MARKED = new RegExp(`"${MARK}(-?\\d+)"`, 'g')
 /** Every integer with fewer digits is below 2^53. */
 const LONG_DIGITS = /\d{16}/
-/** An escape, a quotation mark, or a long integer that is not part of a fraction or an exponent. */
-const TOKEN = /\\.|"|(?<![\d.eE+-])-?[1-9]\d{15,}(?![\d.eE])/g
+const LONG_INTEGER = /^-?\d{16,}$/
 
 /** A quick test: if it is false, `JSON.parse` and `parseJson` return the same. */
 export const mayHaveLargeInteger = (json: string): boolean => LONG_DIGITS.test(json)
@@ -25,18 +23,8 @@ export type IsNumber = (digits: string) => boolean
 /** Like `JSON.parse`, but keeps each integer that a number would change. */
 export function parseJson(json: string, isNumber: IsNumber = () => false): unknown {
   if (!mayHaveLargeInteger(json)) return JSON.parse(json)
-  let isInString = false
-  const marked = json.replace(TOKEN, token => {
-    if (token === '"') isInString = !isInString
-    return isInString || token === '"' || fitsNumber(token) || isNumber(token) ? token : `"${MARK}${token}"`
-  })
-  return parseMarked(marked)
-}
-
-function parseMarked(json: string): unknown {
-  if (!json.includes(MARK)) return JSON.parse(json)
-  return JSON.parse(json, (_key, value) =>
-    typeof value === 'string' && value.startsWith(MARK) ? { $integer: BigInt(value.slice(MARK.length)) } : value,
+  return JSON.parse(json, (_key, value, { source = '' }) =>
+    LONG_INTEGER.test(source) && !fitsNumber(source) && !isNumber(source) ? { $integer: BigInt(source) } : value,
   )
 }
 
@@ -49,14 +37,18 @@ export type Replacer = (part: unknown, converted: unknown) => unknown
 
 /** Like `JSON.stringify`, but writes the integers of `parseJson` as numbers. */
 export const stringifyJson = (value: unknown, replace: Replacer = (_part, converted) => converted): string =>
-  stringifyMarked(value, replace)?.replace(MARKED, '$1')
+  stringify(value, replace, JSON.rawJSON)
 
 /** A copy of a value with only the types of JSON. Numbers stay numbers, and exact integers stay exact. */
-export const copyAsJson = (value: unknown, replace: Replacer): unknown => parseMarked(stringifyMarked(value, replace))
+export function copyAsJson(value: unknown, replace: Replacer): unknown {
+  const json = stringify(value, replace, digits => ({ [MARK]: digits }))
+  if (!json.includes(MARK)) return JSON.parse(json)
+  return JSON.parse(json, (_key, part) => (part?.[MARK] === undefined ? part : { $integer: BigInt(part[MARK]) }))
+}
 
-const stringifyMarked = (value: unknown, replace: Replacer): string =>
+const stringify = (value: unknown, replace: Replacer, writeExact: (digits: string) => unknown): string =>
   JSON.stringify(value, function (this: Record<string, unknown>, key: string, converted: unknown) {
-    return isExactInteger(converted) ? MARK + converted.$integer : replace(this[key], converted)
+    return isExactInteger(converted) ? writeExact(String(converted.$integer)) : replace(this[key], converted)
   })
 
 const isExactInteger = (value: unknown): value is ExactInteger =>

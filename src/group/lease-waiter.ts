@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../base/async.js'
 import type { TuttiError } from '../base/errors.js'
 import type { MemberContext } from '../runtime/context.js'
 
@@ -6,7 +5,7 @@ import type { MemberContext } from '../runtime/context.js'
 export class LeaseWaiter {
   readonly #context: MemberContext
   /** By incarnation: the calls that wait for the end of that member. */
-  readonly #waiting = new Map<string, Deferred<void>>()
+  readonly #waiting = new Map<string, PromiseWithResolvers<void>>()
   #error: TuttiError | undefined
 
   constructor(context: MemberContext) {
@@ -19,8 +18,7 @@ export class LeaseWaiter {
    */
   async gone(incarnation: string): Promise<void> {
     if (this.#error !== undefined) throw this.#error
-    const waiting = this.#waiting.get(incarnation) ?? deferred<void>()
-    this.#waiting.set(incarnation, waiting)
+    const waiting = this.#waiting.getOrInsertComputed(incarnation, () => Promise.withResolvers<void>())
     this.poll()
     return waiting.promise
   }

@@ -1,4 +1,4 @@
-import { aborted, deferred, onAbort } from '../base/async.js'
+import { aborted, onAbort } from '../base/async.js'
 import { TuttiError } from '../base/errors.js'
 import type { Ports } from '../base/ports.js'
 import type { PersistentState } from '../log/persistent-state.js'
@@ -67,7 +67,7 @@ export async function openChecked(
     await close(ports)
     throw error
   }
-  const ready = deferred<Group>()
+  const ready = Promise.withResolvers<Group>()
   const group = new Group(options, ports, ready, mode)
   created(group)
   const detach = onAbort(signal, () => {

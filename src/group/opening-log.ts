@@ -1,4 +1,4 @@
-import { abortable, deferred } from '../base/async.js'
+import { abortable } from '../base/async.js'
 import type { LogPort } from '../base/ports.js'
 import type { StartTimer } from '../log/disk.js'
 import type { CheckedOptions } from '../runtime/options.js'
@@ -14,7 +14,7 @@ export async function awaitLog(
   options: CheckedOptions,
   timer: StartTimer,
 ): Promise<LogPort> {
-  const listener = deferred<never>()
+  const listener = Promise.withResolvers<never>()
   const cancel = timer(REPORT_AFTER_MS, () => {
     try {
       waitingToJoin(

@@ -1,5 +1,5 @@
 import type { Group } from 'tutti'
-import { abortable, checkSignal, deferred, onAbort } from '../base/async.js'
+import { abortable, checkSignal, onAbort } from '../base/async.js'
 import { warnOfForeignGroup } from '../base/foreign-group.js'
 import { rejectUnknownOptions } from '../base/unknown-options.js'
 import { checkFlag, checkFunction, checkKey } from './arguments.js'
@@ -46,7 +46,7 @@ export async function leader(
     `${subject} is still running although its signal has aborted, and \`leave\` waits for it. ` +
     'Pass the signal to everything that the work awaits, and do not await `leave` inside the work'
   const delayLeaving = async (lease: Lease): Promise<void> => {
-    const settled = deferred<void>()
+    const settled = Promise.withResolvers<void>()
     const forget = group.internals.beforeLeaving(() => group.internals.watchTask(settled.promise, remedy))
     try {
       await work(lease)

@@ -1,5 +1,5 @@
 import { type Group, TuttiError } from 'tutti'
-import { abortable, checkSignal, type Deferred, deferred, throwIfAborted } from '../base/async.js'
+import { abortable, checkSignal, throwIfAborted } from '../base/async.js'
 import { rejectUnknownOptions } from '../base/unknown-options.js'
 import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../services/machines/run-once.js'
 import { checkFlag, checkKey } from './arguments.js'
@@ -99,10 +99,10 @@ export function runCoordinator(group: Group | Promise<Group>, options: Partition
     () => {},
   )
   const runs = new Set<Promise<void>>()
-  const won = new Map<string, Deferred<void>>()
+  const won = new Map<string, PromiseWithResolvers<void>>()
   return {
     async shouldRun(key, ttlMs) {
-      const run = deferred<void>()
+      const run = Promise.withResolvers<void>()
       runs.add(run.promise)
       void run.promise.then(() => runs.delete(run.promise))
       let hasWon = false

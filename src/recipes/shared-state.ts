@@ -8,8 +8,7 @@ export function oncePerGroup<T>(open: (group: Group) => Promise<T>): (group: Gro
   return async joining => {
     const group = await joining
     warnOfForeignGroup(group)
-    const opened = all.get(group) ?? open(group)
-    all.set(group, opened)
+    const opened = all.getOrInsertComputed(group, () => open(group))
     opened.catch(() => all.delete(group))
     return opened
   }

@@ -1,4 +1,3 @@
-import { deferred } from '../base/async.js'
 import type { DiskFault } from '../base/types.js'
 import type { DiskHealth } from '../protocol/engine/engine.js'
 
@@ -40,7 +39,7 @@ export class DiskMonitor implements DiskHealth {
   #overdueAtMs = Number.NEGATIVE_INFINITY
   /** Null while the disk has free space. */
   #full: { isLong: boolean } | null = null
-  #hang = deferred<void>()
+  #hang = Promise.withResolvers<void>()
 
   /** @param timeoutMs  how long a call may take, or the disk may be full */
   constructor(timeoutMs: number, host: DiskMonitorHost) {
@@ -100,7 +99,7 @@ export class DiskMonitor implements DiskHealth {
     const fault = this.#full !== null ? 'full' : this.isHung ? 'hung' : this.isDamaged ? 'damaged' : null
     this.#host.onChange()
     if (fault === this.fault) return
-    if (this.fault === 'hung') this.#hang = deferred()
+    if (this.fault === 'hung') this.#hang = Promise.withResolvers()
     else if (fault === 'hung') this.#hang.resolve()
     const before = this.fault
     this.fault = fault

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { aborted, deferred } from '../base/async.js'
+import { aborted } from '../base/async.js'
 import { TuttiError } from '../base/errors.js'
 import type { ExclusionReason } from '../base/types.js'
 
@@ -15,9 +15,9 @@ export class Lifecycle {
   isHalted = false
   /** A fatal error has ended the membership, after `join` had resolved and before any call of `leave`. */
   #hasFailed = false
-  readonly #failed = deferred<void>()
+  readonly #failed = Promise.withResolvers<void>()
   readonly #group: string
-  readonly #left = deferred<void>()
+  readonly #left = Promise.withResolvers<void>()
   #incarnation = newController()
   /** Why the member has ended, unless it left on request. */
   #cause: TuttiError | undefined

@@ -279,8 +279,7 @@ export class SendManager {
   }
 
   #inFlightOf(to: string): InFlight {
-    const inFlight = this.#inFlight.get(to) ?? new InFlight()
-    this.#inFlight.set(to, inFlight)
+    const inFlight = this.#inFlight.getOrInsertComputed(to, () => new InFlight())
     return inFlight
   }
 }

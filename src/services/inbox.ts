@@ -1,10 +1,9 @@
-import { deferred } from '../base/async.js'
 import { Fifo } from '../runtime/fifo.js'
 
 /** The receiving end of a transfer: the messages that have arrived, in order. */
 export class Inbox<Message> implements AsyncIterableIterator<Message> {
   readonly #unread = new Fifo<{ readonly message: Message; readonly release: (() => void) | undefined }>()
-  #arrival = deferred<void>()
+  #arrival = Promise.withResolvers<void>()
   #error: Error | undefined
 
   /** @param release  opens the sender's window, once these messages have been read or dropped */
@@ -34,7 +33,7 @@ export class Inbox<Message> implements AsyncIterableIterator<Message> {
   async next(): Promise<IteratorYieldResult<Message>> {
     while (this.#unread.size === 0) {
       if (this.#error !== undefined) throw this.#error
-      this.#arrival = deferred()
+      this.#arrival = Promise.withResolvers()
       await this.#arrival.promise
     }
     const { message, release } = this.#unread.shift()!

@@ -35,8 +35,10 @@ export class Disks {
 
   get(host: string, dir: string): SimDisk {
     const disks = this.#disks.get(host) ?? new Map<string, SimDisk>()
-    const disk = disks.get(dir) ?? new SimDisk({ random: this.#random, timer: (ms, fire) => this.#timer(ms, fire) })
-    disks.set(dir, disk)
+    const disk = disks.getOrInsertComputed(
+      dir,
+      () => new SimDisk({ random: this.#random, timer: (ms, fire) => this.#timer(ms, fire) }),
+    )
     this.#disks.set(host, disks)
     return disk
   }

@@ -3,6 +3,10 @@
  * that are simulated from a seed. Its checkers find violations in any trace, simulated or recorded.
  */
 
+import { checkNodeVersion } from '../base/node-version.js'
+
+checkNodeVersion()
+
 export { type Checker, checkers, checkTrace, type Violation } from './checkers/index.js'
 export type { CutOptions, Impairment, Scope } from './conditions.js'
 export type { Processors } from './cores.js'

@@ -149,7 +149,7 @@ export class Recorder {
 
   #recordEvents(group: Group): void {
     const { emit } = group
-    group.emit = (name, ...args) => {
+    group.emit = (name: string | symbol, ...args: unknown[]) => {
       if (name === 'view') this.#onView(args[0] as View, args[1] as ViewChange)
       else if (name === 'message' || name === 'told') this.#onMessage(args[0] as Message)
       // A group with both kinds of listeners also emits each message by itself.
@@ -163,7 +163,7 @@ export class Recorder {
       else if (name === 'lost') this.#onLost(args[0] as Sent, args[1] as TuttiError)
       else if (name === 'error') this.#lastError = args[0] as TuttiError
       else if (name === 'left') this.#onLeft()
-      return emit.call(group, name, ...(args as never))
+      return Reflect.apply(emit, group, [name, ...args])
     }
     const iterate = group[Symbol.asyncIterator]
     group[Symbol.asyncIterator] = () => {

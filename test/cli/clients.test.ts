@@ -3,7 +3,6 @@
 import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest'
-import { deferred } from '../../src/base/async.js'
 import { killExamples } from '../system/examples/example.js'
 import { allowWarnings } from '../warnings/warnings.js'
 import { killAll, type Line, ownGroup, PipeProcess, runTutti } from './pipe-process.js'
@@ -114,7 +113,7 @@ test('a pipe with --no-receive gets no messages to the group, but everything tha
 test('a pipe keeps at most --open-requests-max requests open at a responder', async () => {
   const { where, group } = await founder()
   const handled: unknown[] = []
-  const finish = deferred<void>()
+  const finish = Promise.withResolvers<void>()
   onTestFinished(() => finish.resolve())
   new TopicBus(group).respond('t', data => {
     handled.push(data)

@@ -15,7 +15,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { deferred } from '../../src/base/async.js'
 import { DiskWatchdog } from '../../src/cli/files/disk-watchdog.js'
 import { type FileMeta, fileMetaOf } from '../../src/cli/files/file-meta.js'
 import { localNameOf } from '../../src/cli/files/file-name.js'
@@ -133,7 +132,7 @@ describe('a store', () => {
   }
 
   test('fails files while its disk hangs, and cleans up when the disk returns', async () => {
-    const [hangs, returns] = [deferred<void>(), deferred<void>()]
+    const [hangs, returns] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     vi.spyOn(await fakeDisk(), 'sync').mockImplementationOnce(() => {
       hangs.resolve()
       return returns.promise

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { pack, unpack } from 'tutti'
 import { expect, test } from 'vitest'
 import { parseJson, stringifyJson } from '../../src/cli/json.js'
@@ -33,8 +33,8 @@ test.each([
   expect(parseJson(json)).toEqual(JSON.parse(json))
 })
 
-test('any integer next to any JSON survives being stored', () => {
-  fc.assert(
+test('any integer next to any JSON survives being stored', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.bigInt(), (other, integer) => {
       const json = `[${JSON.stringify(other)},${integer},${JSON.stringify(other)}]`
       expect(stringifyJson(unpack(pack(parseJson(json))))).toBe(json)

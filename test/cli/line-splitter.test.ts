@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { type InputLine, LineSplitter } from '../../src/cli/pipe/line-splitter.js'
 
@@ -10,9 +10,9 @@ function split(chunks: readonly Buffer[], lineBytesMax = 1000): InputLine[] {
 const text = (line: string): InputLine => ({ text: line })
 
 describe('line splitter', () => {
-  it('returns the same lines for every division of the stream into chunks', () => {
+  it('returns the same lines for every division of the stream into chunks', async () => {
     const lines = fc.array(fc.string({ unit: 'grapheme' }).map(line => line.replaceAll('\n', '')))
-    fc.assert(
+    await fc.assert(
       fc.property(lines, fc.array(fc.nat(200), { maxLength: 5 }), (lines, cuts) => {
         const stream = Buffer.from(lines.join('\n'))
         const at = [0, ...cuts.sort((a, b) => a - b), stream.length]

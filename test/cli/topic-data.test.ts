@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test, vi } from 'vitest'
 import { parseJson } from '../../src/cli/json.js'
 import { dataOf } from '../../src/cli/topics/data.js'
@@ -75,7 +75,7 @@ test('a refusal escapes the control characters that it quotes', async () => {
 
 test('an array is refused wherever it is cut', async () => {
   const layouts = fc.constantFrom(0, 2)
-  const property = fc.asyncProperty(fc.array(fc.jsonValue()), layouts, fc.nat(), async (array, indent, cut) => {
+  const property = fc.property(fc.array(fc.jsonValue()), layouts, fc.nat(), async (array, indent, cut) => {
     const json = JSON.stringify(array, null, indent)
     expect(await dataOf(json)).toEqual(parseJson(json))
     expect(await refusalOf(dataOf(json.slice(0, 1 + (cut % (json.length - 1)))))).toContain('ends too early')
@@ -85,7 +85,7 @@ test('an array is refused wherever it is cut', async () => {
 
 test('the commands accept exactly what JSON.parse accepts', async () => {
   const pieces = fc.constantFrom(...'{}[]:,"\\/ \n\u00a0-+.01eEua', '"a"', '"a":', 'true', 'null', '\\u00e9')
-  const property = fc.asyncProperty(fc.array(pieces, { maxLength: 6 }), async middle => {
+  const property = fc.property(fc.array(pieces, { maxLength: 6 }), async middle => {
     const json = `[[${middle.join('')}]]`
     const [expected, actual] = await Promise.allSettled([(async () => JSON.parse(json))(), dataOf(json)])
     if (expected.status === 'fulfilled') expect(actual).toEqual(expected)

@@ -11,7 +11,6 @@ import { TopicBus } from 'tutti/bus'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { deferred } from '../../src/base/async.js'
 import { loopback, temporaryDirectory } from '../compat/loopback.js'
 import { runTutti } from './pipe-process.js'
 
@@ -144,7 +143,7 @@ test.skipIf(process.platform === 'win32')('an interrupted copy of a log leaves n
 test('tutti backup names a server that sends nothing, and tries the next one', async () => {
   const { dir, shop, server } = place()
   let stuck: string
-  const late = deferred<string>()
+  const late = Promise.withResolvers<string>()
   const state = (name: string) => ({ snapshot: () => (name === stuck ? late.promise : 's'), restore() {} })
   const servers = await Promise.all(
     [...'abc'].map(name => server(name, 3, { confirm: 'majority', state: state(name) })),

@@ -132,12 +132,8 @@ test('a message that is transferred to a worker leaves the others in its memory 
   b.on('message', message => kept.push(message))
   for (let i = 0; i < 3; i++) a.offer(`m${i}`)
   await sim.run(50)
-  try {
-    structuredClone(kept[0].data, { transfer: [kept[0].data.buffer as ArrayBuffer] })
-  } catch (error) {
-    // Node 20 copies the memory; later versions refuse.
-    expect(error).toMatchObject({ name: 'DataCloneError' })
-  }
+  const transfer = [kept[0].data.buffer as ArrayBuffer]
+  expect(() => structuredClone(kept[0].data, { transfer })).toThrow(expect.objectContaining({ name: 'DataCloneError' }))
   a.offer('m3')
   await sim.run(50)
   expect(kept.map(message => message.text())).toEqual(['m0', 'm1', 'm2', 'm3'])

@@ -6,7 +6,6 @@ import type { Group } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { deferred } from '../../src/base/async.js'
 import { membersOf, newWorld } from '../setup/world.js'
 
 let sim: Simulation
@@ -74,7 +73,7 @@ describe('cacheable', () => {
   test('slows the publishers while 64 MiB wait for its store, and loses no change', { tags: 'slow' }, async () => {
     const group = await sim.join('caches', { name: 'a', waiting: () => {} })
     const bus = new TopicBus(group)
-    const recovery = deferred<void>()
+    const recovery = Promise.withResolvers<void>()
     const stored: string[] = []
     await bus
       .cacheable()

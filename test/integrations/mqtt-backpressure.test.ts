@@ -1,7 +1,6 @@
 import { PassThrough } from 'node:stream'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { deferred } from '../../src/base/async.js'
 import { Backpressure } from '../../src/integrations/mqtt/backpressure.js'
 
 const MIB = 2 ** 20
@@ -17,7 +16,7 @@ function clientOf(backpressure: Backpressure) {
     conn: client.conn,
     /** Returns a function that delivers the message. */
     publish(bytes: number) {
-      const sent = deferred<void>()
+      const sent = Promise.withResolvers<void>()
       backpressure.add(sent.promise, bytes, client)
       return sent.resolve
     },

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { LogEntry } from '../../src/base/ports.js'
 import { encodeBlock, readBlock, validBlocks } from '../../src/log/block.js'
@@ -17,8 +17,8 @@ const bytesOf = (entries: LogEntry[], first: number, synced: number, salt: numbe
   Buffer.concat(encodeBlock(entries, first, synced, salt).pieces)
 
 describe('a block', () => {
-  it('is read as it was written', () => {
-    fc.assert(
+  it('is read as it was written', async () => {
+    await fc.assert(
       fc.property(ENTRIES, NUMBERS, NUMBERS, SALTS, (entries, first, synced, salt) => {
         const bytes = bytesOf(entries, first, synced, salt)
         const block = readBlock(Buffer.concat([Buffer.from('before'), bytes, Buffer.from('after')]), 6, salt)!
@@ -30,8 +30,8 @@ describe('a block', () => {
     )
   })
 
-  it('is refused if a bit is flipped, if it is shorter, or if it is from another log', () => {
-    fc.assert(
+  it('is refused if a bit is flipped, if it is shorter, or if it is from another log', async () => {
+    await fc.assert(
       fc.property(ENTRIES, SALTS, fc.nat(), fc.nat({ max: 7 }), (entries, salt, at, bit) => {
         const bytes = bytesOf(entries, 1, 0, salt)
         expect(readBlock(bytes.subarray(0, at % bytes.length), 0, salt)).toBeUndefined()
@@ -42,8 +42,8 @@ describe('a block', () => {
     )
   })
 
-  it('is found behind damaged ones', () => {
-    fc.assert(
+  it('is found behind damaged ones', async () => {
+    await fc.assert(
       fc.property(fc.array(ENTRIES, { minLength: 3, maxLength: 8 }), SALTS, fc.nat(), (blocks, salt, damaged) => {
         const firsts = blocks.map((_, i) => 1 + blocks.slice(0, i).flat().length)
         const parts = blocks.map((entries, i) => bytesOf(entries, firsts[i], 0, salt))
@@ -77,9 +77,9 @@ describe('a record', () => {
   })
 })
 
-it('the header of a file is read as it was written', { tags: 'slow' }, () => {
+it('the header of a file is read as it was written', { tags: 'slow' }, async () => {
   const groups = fc.string({ minLength: 1, maxLength: 60, unit: 'grapheme' })
-  fc.assert(
+  await fc.assert(
     fc.property(groups, NUMBERS, SALTS, fc.nat({ max: 4095 }), (group, first, salt, bit) => {
       const header = { kind: 'segment', version: 1, group, first, salt } as const
       const bytes = encodeFileHeader(header)

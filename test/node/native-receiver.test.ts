@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { constants } from 'node:os'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { NetworkHandler } from '../../src/base/ports.js'
 import { interfaceAddresses } from '../../src/node/addresses/interfaces.js'
@@ -99,7 +99,7 @@ describe.runIf(libc)('batched reading', () => {
         isTrain: fc.boolean(),
       })
       let mark = 0
-      const property = fc.asyncProperty(fc.array(burst, { minLength: 1, maxLength: 12, size: 'max' }), async bursts => {
+      const property = fc.property(fc.array(burst, { minLength: 1, maxLength: 12, size: 'max' }), async bursts => {
         let sent = 0
         // No more than an unprivileged socket holds.
         let room = 300_000

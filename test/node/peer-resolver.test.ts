@@ -1,6 +1,5 @@
 import type { JoinOptions, PeerList, PeersFunction } from 'tutti'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { deferred } from '../../src/base/async.js'
 import { PeerResolver, type PeerResolverOptions } from '../../src/node/addresses/peer-resolver.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { fakeDns } from './fake-dns.js'
@@ -57,7 +56,7 @@ describe('the first addresses', () => {
   })
 
   test('include those of a slow name, which may be the running group', async () => {
-    const slow = deferred<string[]>()
+    const slow = Promise.withResolvers<string[]>()
     fakeDns({ slow: slow.promise })
     const member = start('10.0.0.1, slow')
     await pass(5)
@@ -102,7 +101,7 @@ describe('a name', () => {
     const { records, lookup } = fakeDns({ a: ['10.0.0.1'], b: ['10.0.0.2'] })
     const members = [start('a, b'), start('a, b')]
     await pass(0)
-    const slow = deferred<string[]>()
+    const slow = Promise.withResolvers<string[]>()
     Object.assign(records, { a: slow.promise, b: ['10.0.0.3'] })
     lookup.mockClear()
     await pass(60)

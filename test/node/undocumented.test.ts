@@ -8,7 +8,6 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { getHeapSpaceStatistics } from 'node:v8'
-import { MessageChannel } from 'node:worker_threads'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { FastBuffer, type TextBuffer } from '../../src/base/copies.js'
 import { loadNative } from '../../src/node/sockets/native-socket.js'
@@ -96,14 +95,6 @@ describe('Buffer', () => {
     expect(bytes.utf8Write('\ufeffé\ud800€', 1, 10)).toBe(8)
     expect([bytes.utf8Slice(1, 9), bytes.latin1Slice(4, 6)]).toEqual(['\ufeffé\ufffd', 'Ã©'])
   })
-})
-
-test('a closed port detaches the memory that it is given', () => {
-  const { port1 } = new MessageChannel()
-  const memory = new ArrayBuffer(8)
-  port1.close()
-  port1.postMessage(null, [memory])
-  expect(memory.byteLength).toBe(0)
 })
 
 test("V8's young generation is called new_space, and its limit of three semi-spaces counts towards the heap's", () => {

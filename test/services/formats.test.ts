@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { pack } from 'tutti'
 import { expect, test } from 'vitest'
 import { bytes, listOf, MessageFormat, number, orNull, text, tupleOf } from '../../src/services/formats.js'
@@ -28,8 +28,8 @@ test.each([
   expect(format.read(pack(message))).toBeNull()
 })
 
-test('no bytes cause an error', { tags: 'slow' }, () => {
-  fc.assert(
+test('no bytes cause an error', { tags: 'slow' }, async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 64 }), data => void format.read(data)),
     { numRuns: 5_000 },
   )

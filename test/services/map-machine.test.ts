@@ -1,5 +1,5 @@
 import { deepStrictEqual } from 'node:assert'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import type { ChangeOrigin } from 'tutti'
 import { expect, test } from 'vitest'
 import { MAP_MACHINE, type MapChange, mapMachine } from '../../src/services/machines/map.js'
@@ -83,7 +83,7 @@ test('a snapshot with lifetimes has format 2, and carries the time that is left'
   expect(() => decode(Buffer.from(FORMAT_2, 'hex'), 5)).toThrow('not the snapshot')
 })
 
-test('the timers that are due are those of a plain list', { tags: 'slow' }, () => {
+test('the timers that are due are those of a plain list', { tags: 'slow' }, async () => {
   const steps = fc.array(fc.tuple(fc.nat(30), fc.option(fc.nat(100))), { size: 'large' })
   const property = fc.property(steps, fc.nat(100), (changes, nowMs) => {
     const [timers, list] = [new Timers(), new Map<number, number>()]
@@ -98,10 +98,10 @@ test('the timers that are due are those of a plain list', { tags: 'slow' }, () =
     expect(timers.expired(nowMs, 3)).toHaveLength(Math.min(3, due.length))
     expect(timers.firstDueMs).toBe(Math.min(...list.values()))
   })
-  fc.assert(property, { seed: 1 })
+  await fc.assert(property, { seed: 1 })
 })
 
-test('no read, change or snapshot depends on how many entries of a former owner are purged', () => {
+test('no read, change or snapshot depends on how many entries of a former owner are purged', async () => {
   const machine = mapMachine({ now: () => 0, timeOfDay: () => 0 })
   const [a, b] = [...'ab'].map(name => ({ name, incarnation: name }) as ChangeOrigin['from'])
   const key = fc.nat(8).map(String)
@@ -137,5 +137,5 @@ test('no read, change or snapshot depends on how many entries of a former owner 
     })
     expect(lazy).toEqual(eager)
   })
-  fc.assert(property, { seed: 1, numRuns: 25 })
+  await fc.assert(property, { seed: 1, numRuns: 25 })
 })

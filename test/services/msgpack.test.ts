@@ -1,6 +1,6 @@
 import { deepStrictEqual } from 'node:assert'
 import { runInNewContext } from 'node:vm'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { copyValue, pack, packState, unpack, unpackState } from '../../src/services/msgpack/index.js'
 import { byTier } from '../tier.js'
@@ -29,8 +29,8 @@ class Money {
 }
 
 describe('a packed value', () => {
-  test('comes back as it went in', { tags: 'slow' }, () => {
-    forAll(values(undefined), value => deepStrictEqual(unpackState(Buffer.from(packState(value))), value))
+  test('comes back as it went in', { tags: 'slow' }, async () => {
+    await forAll(values(undefined), value => deepStrictEqual(unpackState(Buffer.from(packState(value))), value))
     expect(copyValue(new Date(Number.NaN)).getTime()).toBeNaN()
   })
 
@@ -91,16 +91,16 @@ describe('a packed value', () => {
     for (const { buffer } of parts) expect([...new Uint8Array(buffer)]).toEqual([1, 2])
   })
 
-  test('is not decoded from malformed bytes', { tags: 'slow' }, () => {
-    forAll(values(), value => expect(() => unpack(pack(value).subarray(0, -1))).toThrow('incomplete'))
+  test('is not decoded from malformed bytes', { tags: 'slow' }, async () => {
+    await forAll(values(), value => expect(() => unpack(pack(value).subarray(0, -1))).toThrow('incomplete'))
     for (const hex of ['c1', '0000', 'ddffffffff', '81c000', '81d4040fc400', 'd50190', `${'91'.repeat(9_999)}00`])
       expect(() => unpack(Buffer.from(hex, 'hex'))).toThrow('cannot decode')
   })
 })
 
 describe('release 0.1', () => {
-  test('wrote bytes that keep their meaning, or stay undecodable', { tags: 'slow' }, () => {
-    forAll(values(undefined).map(oldPack), bytes =>
+  test('wrote bytes that keep their meaning, or stay undecodable', { tags: 'slow' }, async () => {
+    await forAll(values(undefined).map(oldPack), bytes =>
       deepStrictEqual(
         outcome(() => unpackState(bytes)),
         outcome(() => oldUnpack(bytes)),

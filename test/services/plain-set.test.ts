@@ -1,5 +1,5 @@
 import { deepStrictEqual } from 'node:assert'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { mapMachine } from '../../src/services/machines/map.js'
 import { PlainSet } from '../../src/services/machines/plain-set.js'
@@ -61,14 +61,14 @@ test('only a set without options takes the direct path', () => {
   expect([{ set: 'k' }, { set: 'k', id: 1 }, { set: 'k', value: 1, id: 1 }].filter(isPlain)).toEqual([])
 })
 
-test('the direct path gives the same entry as the general one', () => {
-  fc.assert(
+test('the direct path gives the same entry as the general one', async () => {
+  await fc.assert(
     fc.property(change, each => compare(packState(each))),
     RUNS,
   )
 })
 
-test('both paths treat altered, missing and surplus bytes alike', () => {
+test('both paths treat altered, missing and surplus bytes alike', async () => {
   const place = fc.oneof(fc.nat(24), fc.nat())
   const property = fc.property(change, place, fc.nat(255), (each, place, byte) => {
     const bytes = packState(each)
@@ -78,10 +78,10 @@ test('both paths treat altered, missing and surplus bytes alike', () => {
     compare(Buffer.concat([bytes.subarray(0, at), Buffer.of(byte), bytes.subarray(at)]))
     compare(Buffer.concat([bytes, Buffer.of(byte)]))
   })
-  fc.assert(property, RUNS)
+  await fc.assert(property, RUNS)
 })
 
-test('a text of any size is packed in its shortest form, and read back', () => {
+test('a text of any size is packed in its shortest form, and read back', async () => {
   const property = fc.property(text, each => {
     const bytes = Buffer.from(each)
     expect(asciiText(bytes, 0, bytes.length)).toBe(bytes.length === each.length ? each : undefined)
@@ -89,5 +89,5 @@ test('a text of any size is packed in its shortest form, and read back', () => {
     if (bytes.length === each.length)
       expect(packState(each).length - each.length).toBe(each.length < 32 ? 1 : each.length < 256 ? 2 : 3)
   })
-  fc.assert(property, RUNS)
+  await fc.assert(property, RUNS)
 })

@@ -1,5 +1,5 @@
 import { deepStrictEqual } from 'node:assert'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { attempt } from '../../src/base/errors.js'
 import { mapMachine } from '../../src/services/machines/map.js'
@@ -45,19 +45,19 @@ function compareWithDecoding(valueBytes: Uint8Array) {
   }
 }
 
-test('every type of value reads back, and is saved, as if it were kept decoded', () => {
-  fc.assert(
+test('every type of value reads back, and is saved, as if it were kept decoded', async () => {
+  await fc.assert(
     fc.property(anyValue, value => compareWithDecoding(packState(value))),
     RUNS,
   )
 })
 
-test('so is a value with altered bytes, unless it is refused on arrival', () => {
+test('so is a value with altered bytes, unless it is refused on arrival', async () => {
   const property = fc.property(fc.oneof(values(), fc.jsonValue()), fc.nat(), fc.nat(255), (value, at, byte) => {
     const bytes = packState(value)
     compareWithDecoding(bytes.with(at % bytes.length, byte))
   })
-  fc.assert(property, RUNS)
+  await fc.assert(property, RUNS)
 })
 
 test.each([
@@ -77,7 +77,7 @@ test.each([
   compareWithDecoding(Buffer.from(hex, 'hex'))
 })
 
-test('the size after any changes is that of a restored copy', () => {
+test('the size after any changes is that of a restored copy', async () => {
   const key = fc.nat(4).map(String)
   const change = fc.oneof(
     fc.record(
@@ -96,7 +96,7 @@ test('the size after any changes is that of a restored copy', () => {
     for (const key of [...map.keys()]) map.remove(key, 'write')
     expect(map.memory.bytes).toBe(0)
   })
-  fc.assert(property, { seed: 1 })
+  await fc.assert(property, { seed: 1 })
 })
 
 test('large values and binary data lie outside the heap', () => {

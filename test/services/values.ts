@@ -1,5 +1,5 @@
 import { decode, ExtensionCodec, encode } from '@msgpack/msgpack'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 const extensionCodec = new ExtensionCodec()
 const options = { extensionCodec, useBigInt64: true, ignoreUndefined: true }

@@ -1,10 +1,10 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { EventHeap } from '../../src/sim/event-heap.js'
 import { CallbackEvent } from '../../src/sim/sim-world.js'
 
-it('returns events by time, and events of the same time in the order of entry', () => {
-  fc.assert(
+it('returns events by time, and events of the same time in the order of entry', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 5 })), times => {
       const heap = new EventHeap()
       const taken: [number, number][] = []

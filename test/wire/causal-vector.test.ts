@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { CausalStamp } from '../../src/protocol/view/causal-stamp.js'
 import { addVector, behindVector, entriesFor, entriesIn, vectorBytes } from '../../src/wire/causal-vector.js'
@@ -34,7 +34,7 @@ function written(stamp: CausalStamp, entries: number): Uint8Array {
 describe('the causal stamp', () => {
   test('contains all packets delivered from other members since the last stamp, in as many packets as necessary', {
     tags: 'slow',
-  }, () => {
+  }, async () => {
     const rise = fc.record({
       rank: fc.nat(599),
       count: fc.oneof(fc.integer({ min: 1, max: 9 }), fc.constant(70_000)),
@@ -43,7 +43,7 @@ describe('the causal stamp', () => {
       rises: fc.array(rise, { maxLength: 40, size: 'max' }),
       room: fc.integer({ min: 1, max: 30 }),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(turn, { maxLength: 8, size: 'max' }), fc.nat(599), (turns, self) => {
         const { stamp, delivered, deliver } = stampOf(600, self)
         const sums = new Float64Array(600)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { finish, hash32, mix } from '../../src/wire/checksum.js'
 
@@ -16,8 +16,8 @@ test.each([
   expect(hash32(bytes, 0, bytes.length, seed)).toBe(hash)
 })
 
-test('the hash of a header of whole words and a body equals the hash of both in two steps', () => {
-  fc.assert(
+test('the hash of a header of whole words and a body equals the hash of both in two steps', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(12), (bytes, words) => {
       const cut = Math.min(4 * words, bytes.length & ~3)
       const inTwo = mix(mix(7, bytes, 0, cut), bytes, cut, bytes.length)

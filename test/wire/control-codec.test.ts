@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type Control, type ControlBody, ControlReader, encodeControl } from '../../src/wire/control-codec.js'
 import { finishPacket, HEADER_BYTES, OK, validateHeader, writeU32 } from '../../src/wire/header.js'
@@ -30,22 +30,26 @@ function fragment(index: number, count: number, body: Uint8Array, number = 1): U
 
 test('a message of any size is complete after its fragments arrive, in any order and any number of times', {
   tags: 'slow',
-}, () => {
-  fc.assert(
-    fc.property(fc.string({ maxLength: 6000, size: 'max' }), fc.infiniteStream(fc.nat()), (reason, draws) => {
-      const packets = encode(refuse(reason))
-      expect(packets.every(packet => validateHeader(packet, 0, packet.length, GROUP_TAG) === OK)).toBe(true)
-      expect(packets.every(({ length }) => length <= 512)).toBe(true)
-      const reader = new ControlReader()
-      const missing = new Set(packets)
-      while (missing.size > 1) {
-        const packet = packets[draws.next().value! % packets.length]
-        if (packet === [...missing].at(-1)) continue
-        missing.delete(packet)
-        expect(reader.read(packet, 0, A)).toBeUndefined()
-      }
-      expect(reasonIn(reader.read([...missing][0], 0, A))).toBe(reason)
-    }),
+}, async () => {
+  await fc.assert(
+    fc.property(
+      fc.string({ maxLength: 6000, size: 'max' }),
+      fc.iterator(fc.nat(), { minLength: Infinity }),
+      (reason, draws) => {
+        const packets = encode(refuse(reason))
+        expect(packets.every(packet => validateHeader(packet, 0, packet.length, GROUP_TAG) === OK)).toBe(true)
+        expect(packets.every(({ length }) => length <= 512)).toBe(true)
+        const reader = new ControlReader()
+        const missing = new Set(packets)
+        while (missing.size > 1) {
+          const packet = packets[draws.next().value! % packets.length]
+          if (packet === [...missing].at(-1)) continue
+          missing.delete(packet)
+          expect(reader.read(packet, 0, A)).toBeUndefined()
+        }
+        expect(reasonIn(reader.read([...missing][0], 0, A))).toBe(reason)
+      },
+    ),
     { numRuns: 30 },
   )
 })
@@ -147,8 +151,8 @@ test('a message whose fragments are not protobuf when put together is malformed'
   expect(reader.read(fragment(1, 2, new Uint8Array(9).fill(0xff)), 0, A)).toBeNull()
 })
 
-test('the reader accepts any bytes or calls them malformed, and never throws', () => {
-  fc.assert(
+test('the reader accepts any bytes or calls them malformed, and never throws', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), body => {
       const control = new ControlReader().read(fragment(0, 1, body), 0, A)
       expect(control === null || typeof control === 'object').toBe(true)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { toHex } from '../../src/wire/bytes.js'
 import {
@@ -41,9 +41,9 @@ const i32 = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 })
 const u16 = fc.integer({ min: 0, max: 0xffff })
 const u8 = fc.integer({ min: 0, max: 0xff })
 
-test('every field is read as it was written, at any offset in the buffer', () => {
+test('every field is read as it was written, at any offset in the buffer', async () => {
   const fields = fc.tuple(fc.constantFrom(DATA, CONTROL), u32, u32, u16, i32, i32, u16, u8, u8)
-  fc.assert(
+  await fc.assert(
     fc.property(fields, fc.nat(100), fc.nat(50), (written, at, body) => {
       const [kind, groupTag, viewTag, rank, seq, stable, first, order, flags] = written
       const bytes = new Uint8Array(at + HEADER_BYTES + body + 9).fill(0xee)
@@ -58,8 +58,8 @@ test('every field is read as it was written, at any offset in the buffer', () =>
   )
 })
 
-test('the header has the bytes that the document specifies', () => {
-  fc.assert(
+test('the header has the bytes that the document specifies', async () => {
+  await fc.assert(
     fc.property(u32, u16, u32, u32, u16, fc.constantFrom(0, BODY_CHECKED), fc.uint8Array(), (...fields) => {
       const [tag, rank, seq, stable, first, flags, body] = fields
       const bytes = new Uint8Array(HEADER_BYTES + body.length)
@@ -100,8 +100,8 @@ test('a packet of another group is dropped as foreign before any other check', (
   expect(validateHeader(finished(0), 0, HEADER_BYTES + BODY, GROUP_TAG + 1)).toBe(FOREIGN)
 })
 
-test('random bytes are never accepted as a packet', () => {
-  fc.assert(
+test('random bytes are never accepted as a packet', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), bytes => {
       expect(validateHeader(bytes, 0, bytes.length, GROUP_TAG)).not.toBe(OK)
     }),

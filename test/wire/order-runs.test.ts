@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { DATA, finishPacket, HEADER_BYTES, writeHeader, writeU16 } from '../../src/wire/header.js'
 import { ORDER_RUNS } from '../../src/wire/order.js'
@@ -14,8 +14,8 @@ function packetOf(body: Uint8Array, length = body.length): Uint8Array {
 
 const run = fc.tuple(fc.nat(0xffff), fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 }))
 
-test('runs are read as they were written, and no run of a truncated packet is read', () => {
-  fc.assert(
+test('runs are read as they were written, and no run of a truncated packet is read', async () => {
+  await fc.assert(
     fc.property(fc.array(run, { maxLength: 40 }), fc.nat(), (runs, cut) => {
       const body = new Uint8Array(runsBytes(runs.length))
       const ranks = runs.map(([rank]) => rank)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Slab, SlabPool } from '../../src/base/slab.js'
 import { Assembly, Fragments } from '../../src/wire/fragments.js'
@@ -101,8 +101,8 @@ const size = fc.oneof(
 const turns = fc.array(fc.array(size, { maxLength: 30 }), { maxLength: 6 })
 
 describe('packing and reading', () => {
-  test('any messages, packed in any turns, are read as they were written', { tags: 'slow' }, () => {
-    fc.assert(
+  test('any messages, packed in any turns, are read as they were written', { tags: 'slow' }, async () => {
+    await fc.assert(
       fc.property(turns, packetBytes, (sizes, packetBytes) => {
         const sent = sizes.map((turn, t) => turn.map((length, i) => message(length, 7 * t + i)))
         const { messages, sense } = read(packed(sent, packetBytes).packets)
@@ -112,8 +112,8 @@ describe('packing and reading', () => {
     )
   })
 
-  test('the packets are those that the document specifies', { tags: 'slow' }, () => {
-    fc.assert(
+  test('the packets are those that the document specifies', { tags: 'slow' }, async () => {
+    await fc.assert(
       fc.property(fc.array(size, { maxLength: 20 }), packetBytes, (sizes, packetBytes) => {
         const sent = sizes.map(message)
         const { packets } = packed([sent], packetBytes)
@@ -128,8 +128,8 @@ describe('packing and reading', () => {
 
   test('the kernel can cut every train: packets of one size, only the last one shorter, within the limits', {
     tags: 'slow',
-  }, () => {
-    fc.assert(
+  }, async () => {
+    await fc.assert(
       fc.property(turns, packetBytes, (sizes, packetBytes) => {
         const sent = sizes.map(turn => turn.map(message))
         const { packets, trains } = packed(sent, packetBytes)
@@ -197,10 +197,10 @@ describe('a malformed body', () => {
     expect(messages).toEqual([ten])
   })
 
-  test('never causes an exception, and never makes the reader keep more than one message', () => {
+  test('never causes an exception, and never makes the reader keep more than one message', async () => {
     const body = fc.array(fc.oneof(fc.uint8Array({ maxLength: 40 }), fc.nat(1200)), { maxLength: 6 })
     const first = fc.oneof(fc.constant(0), fc.constant(NO_FIRST), fc.nat(100))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(first, body), { maxLength: 12 }), packets => {
         const { messages } = read(
           packets.map(([first, parts]) => forged(first, ...parts)),

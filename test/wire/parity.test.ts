@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Slab } from '../../src/base/slab.js'
 import { ReceiveWindow } from '../../src/protocol/multicast/receive-window.js'
@@ -22,7 +22,7 @@ const fields = fc.record({
   flags: fc.nat(255).map(flags => flags & ~5),
 })
 
-test('parity restores any one of packets of any sizes, also where numbers wrap', { tags: 'slow' }, () => {
+test('parity restores any one of packets of any sizes, also where numbers wrap', { tags: 'slow' }, async () => {
   const blocks = fc.uniqueArray(fields, { minLength: 2, selector: ({ offset }) => offset })
   const property = fc.property(blocks, fc.nat(1), fc.nat(), (block, checked, pick) => {
     const packets = block
@@ -45,7 +45,7 @@ test('parity restores any one of packets of any sizes, also where numbers wrap',
     expect(restoreFrom(parity, 0, ringOf(packets))).toEqual(lost)
     expect(restoreFrom(parity, 0, ringOf(packets.slice(1)))).toBeUndefined()
   })
-  fc.assert(property, { seed: 1 })
+  await fc.assert(property, { seed: 1 })
 })
 
 test.each<[string, string | undefined, (parity: Uint8Array) => unknown]>([

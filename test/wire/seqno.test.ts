@@ -1,12 +1,12 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { distance, earlier, later, plus, serial } from '../../src/wire/seqno.js'
 
 const seqno = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 })
 const steps = fc.integer({ min: -0x7fffffff, max: 0x7fffffff })
 
-test('the distance between two numbers is the number of steps between them, also across the wrap', () => {
-  fc.assert(
+test('the distance between two numbers is the number of steps between them, also across the wrap', async () => {
+  await fc.assert(
     fc.property(seqno, steps, (from, n) => {
       const to = plus(from, n)
       expect(to).toBe(serial(to >>> 0))

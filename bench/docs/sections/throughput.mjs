@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -14,14 +13,11 @@ import {
 const FIFO = { order: 'fifo', safe: false, program: 'message' }
 const SAFE = { order: 'total', safe: true }
 const PRODUCTION = { ...SAFE, unicast: true, majority: true, secret: randomBytes(32).toString('hex') }
-/** The executables of older versions of Node.js. The table has a row for each one that is given. */
-const OLDER_NODES = [process.env.NODE_24, process.env.NODE_20].filter(Boolean)
 
 const HEAP = `--import=${new URL('../../harness/application-heap.mjs', import.meta.url)}`
 const SMALL_YOUNG_GENERATION = '--max-semi-space-size=8'
 
 const withFlags = (...flags) => ({ interface: '127.0.0.1', launcher: () => ['env', `NODE_OPTIONS=${flags.join(' ')}`] })
-const versionOf = node => execFileSync(node, ['-p', 'process.versions.node'], { encoding: 'utf8' }).trim()
 
 async function withDirectory(use) {
   const dir = mkdtempSync(`${tmpdir()}/log-`)
@@ -33,7 +29,7 @@ async function withDirectory(use) {
 }
 
 export default {
-  roundSeconds: 230 + 15 * OLDER_NODES.length,
+  roundSeconds: 230,
   settings: { ...PUBLISHED_PERIODS, newSeconds: 1 },
   smoke: { seconds: 0.3, warmUpSeconds: 0.1, newSeconds: 0.1 },
   columns: { messagesPerSecond: 'messages/s', cpuMicrosPerMessage: 'CPU per delivery, µs' },
@@ -43,17 +39,12 @@ export default {
     const run = (way, shape, hosts) =>
       runTutti({ ...SHAPE, ...shape }, { ...FIFO, ...way }, periods, hosts).then(figuresOf)
     const withLog = (way, log, shape) => withDirectory(dir => run({ ...way, log: { dir, ...log } }, shape))
-    const olderRow = node => [
-      `FIFO, 1,000 B, on Node.js ${versionOf(node)}`,
-      () => run({}, {}, { interface: '127.0.0.1', launcher: () => [], node }),
-    ]
     const rows = {
       'FIFO, 100 B': () => run({}, { bytes: 100 }),
       'FIFO, strings, 100 B': () => run({ isText: true }, { bytes: 100 }),
       'FIFO, `batch` listener, 100 B': () => run({ program: 'batch' }, { bytes: 100 }),
       'FIFO, 1,000 B': () => run({}),
       'FIFO, 1,000 B, new processes': () => runTutti(SHAPE, FIFO, { ...periods, warmUpSeconds: newSeconds }),
-      ...Object.fromEntries(OLDER_NODES.map(olderRow)),
       'FIFO, 1,000 B, beside a heap of 100 MB': () => run({}, {}, withFlags(HEAP)),
       [`the same with \`${SMALL_YOUNG_GENERATION}\``]: () => run({}, {}, withFlags(HEAP, SMALL_YOUNG_GENERATION)),
       'FIFO, `await send`, 1,000 B': () => run({ program: 'awaited' }),

@@ -26,8 +26,11 @@ export class DemoSequence {
     if (this.#next !== undefined && index !== this.#next)
       this.fault ??= `index ${index} in view ${view}, after ${this.#next - 1}`
     this.#next = index + 1
-    const part = this.#parts.get(view) ?? { first: index, last: index, hash: createHash('sha256') }
-    this.#parts.set(view, part)
+    const part = this.#parts.getOrInsertComputed(view, () => ({
+      first: index,
+      last: index,
+      hash: createHash('sha256'),
+    }))
     part.last = index
     part.hash.update(`${index} ${from} ${data}\n`)
   }

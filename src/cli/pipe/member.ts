@@ -2,7 +2,6 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { fstatSync } from 'node:fs'
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises'
 import { type Group, type JoinOptions, join, TuttiError, type Waiting } from 'tutti'
-import { deferred } from '../../base/async.js'
 import { watchForStall } from '../../integrations/stall.js'
 import { sendStallMsOf } from '../send-stall.js'
 import { EarlyInput } from './early-input.js'
@@ -36,12 +35,12 @@ export class PipeMember {
   readonly #early = new EarlyInput()
   readonly #stopJoining = new AbortController()
   #session: PipeSession | null = null
-  readonly #met = deferred<Group>()
+  readonly #met = Promise.withResolvers<Group>()
   #awaitsLargeMessage = false
   #isLeaving = false
   #isWaitingForReader = false
   #isInterrupted = false
-  readonly #failed = deferred<never>()
+  readonly #failed = Promise.withResolvers<never>()
 
   /** @param flags  the command-line flags, for the extensions */
   constructor(output: EventOutput, flags: { readonly state?: boolean }) {

@@ -11,7 +11,6 @@ import {
   type View,
   type ViewChange,
 } from 'tutti'
-import { deferred } from '../../base/async.js'
 import { version } from '../../base/version.js'
 import {
   type CheckpointCommand,
@@ -79,10 +78,10 @@ export class PipeSession {
   #extensions: ExtensionHost | undefined
   /** The number of messages and operations that have their result. */
   results = 0
-  readonly #departure = deferred<void>()
+  readonly #departure = Promise.withResolvers<void>()
   /** Resolves when no command holds this member back any longer, and it has asked the group to let it leave. */
   readonly departs = this.#departure.promise
-  readonly #left = deferred<unknown>()
+  readonly #left = Promise.withResolvers<unknown>()
   /** Resolves when this member has left gracefully; rejects if it could not. */
   readonly hasLeft = this.#left.promise as Promise<void>
   /** Whether the first view is written. */

@@ -12,8 +12,8 @@ const INPUT_ADVICE = 'To send the data as text, write it as a JSON string, as `j
 /** An object, or an array that begins with an object, an array or a string. Text such as `[INFO] ready` is neither. */
 const JSON_BEGIN = /^\s*(?:\{|\[\s*[{["])/
 const ENDS_EARLY = 'it ends too early'
-/** The end of those messages of `JSON.parse` that do not quote the text. Node.js 20 gives no line. */
-const POSITION = / at position (\d+)(?: \(line \d+ column \d+\))?$/
+/** The end of those messages of `JSON.parse` that do not quote the text. */
+const POSITION = / at position (\d+) \(line \d+ column \d+\)$/
 
 /** The value that an argument stands for. @throws TuttiError if it is broken JSON, or if the input is not text */
 export async function dataOf(argument: string): Promise<unknown> {

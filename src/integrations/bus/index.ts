@@ -1,7 +1,6 @@
 import { EventEmitter } from 'node:events'
 import { inspect } from 'node:util'
 import { type Channel, type Group, TuttiError } from 'tutti'
-import { deferred } from '../../base/async.js'
 import { bound } from '../../base/async-scope.js'
 import { warnOfForeignGroup } from '../../base/foreign-group.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
@@ -119,7 +118,7 @@ export class TopicBus<
   /** Undefined while the member is joining. */
   #receiver: Receiver | undefined
   /** Resolves when the bus has opened or ended. */
-  readonly #joining = deferred<void>()
+  readonly #joining = Promise.withResolvers<void>()
   /** Undefined before the first request. */
   #requester: Requester | undefined
   /** The reason why the bus rejects further subscriptions, requests and retained values. */

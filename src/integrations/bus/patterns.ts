@@ -29,8 +29,7 @@ export const checkRequestTopic = (topic: string): void => checkPlainTopic('the t
 
 /** For testing many retained topics against one pattern. */
 export function matcherOf(pattern: string): RegExp {
-  const sourceOf = (token: string): string =>
-    token === '*' ? '[^.]+' : token === '>' ? '.+' : token.replace(/[\\^$*+?()[\]{}|]/g, '\\$&')
+  const sourceOf = (token: string): string => (token === '*' ? '[^.]+' : token === '>' ? '.+' : RegExp.escape(token))
   return new RegExp(`^${pattern.split('.').map(sourceOf).join('\\.')}$`, 's')
 }
 

@@ -2,7 +2,6 @@
 // a deadlock. On a channel, `ReadAhead` knows each pending call and whom it awaits. Here a request is just a message,
 // and the wait for its reply is just a read. So this file infers both from the order of the application's calls.
 import { type Channel, TuttiError } from 'tutti'
-import { type Deferred, deferred } from '../../base/async.js'
 import { READER_STUCK_MS, STALL_MS } from '../../base/reader.js'
 import { nextMoment } from './moments.js'
 import type { TopicSubscription } from './subscription.js'
@@ -14,7 +13,7 @@ interface Stall {
   /** The part of `ms` in which the subscription could hold no more. */
   boundMs: number
   /** Ends the report to `waiting`. */
-  reported?: Deferred<void>
+  reported?: PromiseWithResolvers<void>
 }
 
 /** The readers of a bus at one member. */
@@ -78,7 +77,7 @@ export class SubscriptionReadAhead {
       `the subscription to ${loop.pattern} is full, and blocks all messages of its bus, including the reply. ` +
       'Do not await a reply in its loop, or raise its highWaterMark'
     if (stall.reported === undefined) {
-      stall.reported = deferred()
+      stall.reported = Promise.withResolvers()
       void group.internals.watchTask(stall.reported.promise, problem)
     }
     if (!isLikely || stall.boundMs < READER_STUCK_MS) return

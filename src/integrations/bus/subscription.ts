@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 import type { Channel } from 'tutti'
-import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
+import { aborted, onAbort } from '../../base/async.js'
 import { bound } from '../../base/async-scope.js'
 import { onIteratorTaken, type Reader, traceBody } from '../../base/reader.js'
 import { Fifo } from '../../runtime/fifo.js'
@@ -76,7 +76,7 @@ export class TopicSubscription implements Subscription, Reader {
   #retainedRead = 0
   #backlog: SubscriptionBacklog
   /** The pending calls of `next`. */
-  readonly #readers = new Fifo<Deferred<Result>>()
+  readonly #readers = new Fifo<PromiseWithResolvers<Result>>()
   /** How often the reader has run out of messages. */
   #catchUps = 0
   /** The value of `#catchUps` when the reader last left a full backlog unread for a whole turn. */
@@ -180,7 +180,7 @@ export class TopicSubscription implements Subscription, Reader {
     }
     const result = this.#readers.size === 0 && !this.#isResting ? this.#take() : undefined
     if (result === undefined) {
-      const reader = deferred<Result>()
+      const reader = Promise.withResolvers<Result>()
       this.#readers.push(reader)
       this.#askedAt = nextMoment()
       if (!this.#isResting) this.#onCaughtUp()
@@ -328,7 +328,7 @@ export class TopicSubscription implements Subscription, Reader {
     return this.#earlier.size + retained + this.#backlog.size
   }
 
-  /** Not a getter: on Node.js 20, a private one calls into V8's runtime. */
+  /** Not a getter: a private one calls into V8's runtime. */
   #load(): number {
     return this.#earlier.load + this.#backlog.load
   }

@@ -1,11 +1,10 @@
 import type { Group, Replica } from 'tutti'
-import { type Deferred, deferred } from '../../base/async.js'
 import { isLost } from '../../base/errors.js'
 import type { BrokerChange, BrokerState } from '../../services/machines/mqtt/broker-state.js'
 
 interface PendingChange {
   change: BrokerChange
-  readonly result: Deferred<void>
+  readonly result: PromiseWithResolvers<void>
 }
 
 /**
@@ -37,7 +36,7 @@ export class ChangeQueue {
   }
 
   send(change: BrokerChange): Promise<void> {
-    const pending = { change, result: deferred<void>() }
+    const pending = { change, result: Promise.withResolvers<void>() }
     this.#changes.add(pending)
     if (this.#attemptCount === 0) this.#beginRound()
     else if (!this.#isBrokenOff) void this.#attempt(pending)
@@ -73,7 +72,7 @@ export class ChangeQueue {
     if (--this.#attemptCount === 0) this.#beginRound()
   }
 
-  #remove(pending: PendingChange): Deferred<void> {
+  #remove(pending: PendingChange): PromiseWithResolvers<void> {
     this.#changes.delete(pending)
     return pending.result
   }

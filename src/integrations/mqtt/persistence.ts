@@ -1,6 +1,5 @@
 import { Readable } from 'node:stream'
 import { type Group, type Replica, TuttiError } from 'tutti'
-import { deferred } from '../../base/async.js'
 import { PatternTree } from '../../base/pattern-tree.js'
 import { MQTT_PREFIX } from '../../services/machines/adapters.js'
 import {
@@ -234,7 +233,7 @@ export class Persistence {
   async destroy(): Promise<void> {
     if (this.#replica === undefined) return
     if (this.#group.internals.reachesQuorum) {
-      const outage = deferred<void>()
+      const outage = Promise.withResolvers<void>()
       const stopWatching = watchOutages(this.#group, outage.resolve)
       // aedes deletes a will after the emitter has sent it. If the will stayed, another broker would publish it again.
       await Promise.race([this.backpressure.settled().then(() => this.#changes.settled()), outage.promise])

@@ -1,5 +1,3 @@
-import { deferred } from '../../base/async.js'
-
 /** By member and database. */
 const queues = new Map<string, Turns>()
 
@@ -18,7 +16,7 @@ export class Turns {
   /** `begun` resolves when all earlier turns have ended. A turn may end before that. */
   take(): { readonly begun: Promise<unknown>; readonly end: () => void } {
     const earlier = this.#last
-    const { promise, resolve } = deferred<void>()
+    const { promise, resolve } = Promise.withResolvers<void>()
     this.#last = earlier.then(() => promise)
     return { begun: earlier, end: resolve }
   }

@@ -1,6 +1,5 @@
 import { performance } from 'node:perf_hooks'
 import { type Channel, type Group, type Replica, type ReplicaOptions, TuttiError } from 'tutti'
-import { deferred } from '../../base/async.js'
 import { isLost } from '../../base/errors.js'
 import { warnOfForeignGroup } from '../../base/foreign-group.js'
 import { SOCKET_IO_PREFIX } from '../../services/machines/adapters.js'
@@ -151,7 +150,7 @@ export class ServerCluster {
    * @param drained  resolves when the namespace's clients no longer need the events of other servers
    */
   async remove(namespace: NamespaceAdapter, drained: Promise<void>): Promise<void> {
-    const stalled = deferred<void>()
+    const stalled = Promise.withResolvers<void>()
     const watch = watchForStall(() => this.#queue.settled + (this.#fifo?.sent ?? 0), CLOSE_MS, stalled.resolve)
     await Promise.race([drained, stalled.promise])
     if (this.#namespaces.get(namespace.name) === namespace) this.#namespaces.delete(namespace.name)

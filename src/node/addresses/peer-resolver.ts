@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { abortable, deferred, throwIfAborted } from '../../base/async.js'
+import { abortable, throwIfAborted } from '../../base/async.js'
 import { TuttiError } from '../../base/errors.js'
 import type { Endpoint } from '../../base/types.js'
 import { familyOf } from './interfaces.js'
@@ -125,7 +125,7 @@ export class PeerResolver {
 
   async #found(): Promise<void> {
     const { signal, isObserver, onDelayed } = this.#options
-    const found = deferred<void>()
+    const found = Promise.withResolvers<void>()
     this.#onChanged = () => {
       const lookups = this.#lookups
       if (!lookups.every(({ hasEnded }) => hasEnded)) return

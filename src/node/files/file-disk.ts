@@ -30,7 +30,7 @@ export async function openDirectory(dir: string, wantsThread = false): Promise<F
   }
 }
 
-/** The permission model of recent Node.js versions refuses every sync, except on the log's own thread. */
+/** The permission model refuses every sync, except on the log's own thread. */
 async function checkMaySync(path: string, directory: OpenDirectory): Promise<void> {
   await directory.sync().catch(cause => {
     if (cause.code !== 'ERR_ACCESS_DENIED') return

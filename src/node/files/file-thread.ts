@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads'
-import { type Deferred, deferred, NOTHING } from '../../base/async.js'
+import { NOTHING } from '../../base/async.js'
 import { BACKLOG_BYTES } from '../../log/disk.js'
 import type { FileCalls, PlainCalls, WriteOutcome } from './file-calls.js'
 
@@ -63,7 +63,7 @@ const errorOf = ({ message, ...fields }: Failure): Error => Object.assign(new Er
 export class FileThread implements FileCalls {
   readonly #shared = Buffer.from(new SharedArrayBuffer(SHARED_BYTES))
   readonly #worker: Worker
-  readonly #answers: Deferred<unknown>[] = []
+  readonly #answers: PromiseWithResolvers<unknown>[] = []
   /** The writes that wait for the shared memory; undefined while that is free. */
   #waiting: (() => void)[] | undefined
   #failure: Error | undefined
@@ -95,7 +95,7 @@ export class FileThread implements FileCalls {
       resourceLimits: { maxYoungGenerationSizeMb: 1, codeRangeSizeMb: 8 },
     })
     this.#worker.on('message', answer => this.#onAnswer(answer))
-    this.#worker.on('error', error => this.#fail(error))
+    this.#worker.on('error', (error: Error) => this.#fail(error))
     this.#worker.on('exit', () => this.#fail(new Error("the log's thread has ended")))
   }
 
@@ -155,7 +155,7 @@ export class FileThread implements FileCalls {
   }
 
   #nextAnswer(): Promise<unknown> {
-    const answer = deferred<unknown>()
+    const answer = Promise.withResolvers<unknown>()
     if (this.#answers.push(answer) === 1) this.#worker.ref()
     return answer.promise
   }

@@ -1,5 +1,3 @@
-import { MessageChannel } from 'node:worker_threads'
-
 /**
  * V8 begins a major collection when enough new buffers have been allocated. The pages of an untouched buffer take no
  * memory. Deno needs a larger one than Node.js.
@@ -16,12 +14,5 @@ interface Runtimes {
 export function provokeCollection(): void {
   const { Bun, Deno } = globalThis as Runtimes
   if (Bun !== undefined) Bun.gc(true)
-  else if (Deno !== undefined)
-    (new ArrayBuffer(DENO_BYTES) as ArrayBuffer & { transfer(length: number): void }).transfer(0)
-  else {
-    // Node.js 20 lacks `transfer`, but a closed port frees what it is given.
-    const { port1 } = new MessageChannel()
-    port1.close()
-    port1.postMessage(null, [new ArrayBuffer(NODE_BYTES)])
-  }
+  else new ArrayBuffer(Deno === undefined ? NODE_BYTES : DENO_BYTES).transfer(0)
 }

@@ -1,11 +1,11 @@
 import { totalmem } from 'node:os'
-import { constants, type NodeGCPerformanceDetail, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks'
+import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks'
 import { resourceLimits } from 'node:worker_threads'
 import type { MemoryPort, MemoryReading } from '../../base/ports.js'
 import { provokeCollection } from './collect.js'
 import { oldGenerationBytesMax } from './heap-limit.js'
 
-const isMajor = (entry: PerformanceEntry & { readonly detail?: NodeGCPerformanceDetail }): boolean =>
+const isMajor = (entry: PerformanceEntry & { readonly detail?: { readonly kind: number } }): boolean =>
   entry.detail?.kind === constants.NODE_PERFORMANCE_GC_MAJOR
 
 /** The memory of this thread. Buffers lie outside the heap, so only the container or the host limits them. */

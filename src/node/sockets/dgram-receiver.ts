@@ -1,4 +1,3 @@
-import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import { type Slab, SlabPool } from '../../base/slab.js'
 import type { Endpoint } from '../../base/types.js'
 import { HEADER_BYTES, LENGTH_AT } from '../../wire/header.js'
@@ -29,15 +28,9 @@ type Deliver = (bytes: Uint8Array, from: Endpoint, slab: Slab | undefined, isLas
 const plain = (bytes: Buffer): Uint8Array =>
   bytes.buffer.byteLength === bytes.length ? new Uint8Array(bytes.buffer) : new Uint8Array(bytes)
 
-let closedPort: MessagePort | undefined
-
 /** Frees the memory of a datagram now. Left to V8, trains would cause one major collection after another. */
 function free({ buffer, length }: Buffer): void {
-  if (closedPort === undefined) {
-    closedPort = new MessageChannel().port1
-    closedPort.close()
-  }
-  if (buffer.byteLength === length) closedPort.postMessage(null, [buffer as ArrayBuffer])
+  if (buffer.byteLength === length) (buffer as ArrayBuffer).transfer(0)
 }
 
 /** Takes the datagrams that dgram reads from a socket, joins packets into trains, and infers whether more wait. */

@@ -221,7 +221,7 @@ export class Locks {
     }
     waiting.isClaiming = false
     if (waiting.turnAway !== undefined && this.#waiting.has(id))
-      this.#impatient.set(name, (this.#impatient.get(name) ?? new Set<string>()).add(id))
+      this.#impatient.getOrInsertComputed(name, () => new Set()).add(id)
     this.#grant(name)
   }
 

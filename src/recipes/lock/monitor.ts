@@ -32,8 +32,8 @@ interface Wait {
 /**
  * Reports the calls of `lock` that wait a long time for another holder, and warns of cycles.
  *
- * The table does not say whether a holder awaits a later call of its member, and tracking that with AsyncLocalStorage
- * would slow down every promise of the process. So a cycle is only likely to be a deadlock, and no call is rejected.
+ * The table does not say whether a holder awaits a later call of its member. So a cycle is only likely to be a
+ * deadlock, and no call is rejected.
  */
 export class LockMonitor {
   readonly #group: Group
@@ -49,8 +49,7 @@ export class LockMonitor {
 
   /** Returns a function to call when the wait has ended. */
   watch(name: string, id: string): () => void {
-    const waiters = this.#waiters.get(name) ?? { sinceMs: new Map() }
-    this.#waiters.set(name, waiters)
+    const waiters = this.#waiters.getOrInsertComputed(name, () => ({ sinceMs: new Map() }))
     waiters.sinceMs.set(id, this.#group.internals.clock.now())
     if (!this.#isPolling) void this.#poll()
     return () => {

@@ -1,5 +1,5 @@
 import type { Group } from 'tutti'
-import { abortable, type Deferred, deferred, onAbort } from '../../base/async.js'
+import { abortable, onAbort } from '../../base/async.js'
 
 /** Stands for any member, in place of a name. */
 const ANYONE = ''
@@ -8,7 +8,7 @@ interface Queue {
   /** Names of the members whose last write has lost, in the order of their first loss. */
   readonly losers: string[]
   /** Resolves when the first of them has had its turn. */
-  readonly turn: Deferred<void>
+  readonly turn: PromiseWithResolvers<void>
 }
 
 /**
@@ -62,7 +62,7 @@ export class LoserQueues {
   }
 
   #begin(key: string, losers: string[]): void {
-    const queue: Queue = { losers, turn: deferred<void>() }
+    const queue: Queue = { losers, turn: Promise.withResolvers<void>() }
     this.#queues.set(key, queue)
     this.#group.internals.after(this.#turnMs, () => this.#queues.get(key) === queue && this.#pass(key))
   }

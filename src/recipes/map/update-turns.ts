@@ -1,5 +1,5 @@
 import type { Group, Member } from 'tutti'
-import { abortable, deferred, onAbort, throwIfAborted } from '../../base/async.js'
+import { abortable, onAbort, throwIfAborted } from '../../base/async.js'
 import type { LockClaim } from '../../services/machines/lock.js'
 import { type Locks, locksOf } from '../lock/locks.js'
 import { report } from '../shared-state.js'
@@ -51,7 +51,7 @@ export class UpdateTurns {
   async run(keys: readonly string[], attempt: () => Promise<boolean>, signal: AbortSignal | undefined): Promise<void> {
     const places = keys.map(key => {
       const queue = this.#queues.get(key) ?? new Set()
-      const turn = deferred<void>()
+      const turn = Promise.withResolvers<void>()
       this.#queues.set(key, queue.add(turn.resolve))
       return { key, queue, turn, isBehind: queue.size > 1 }
     })
@@ -143,11 +143,10 @@ export class UpdateTurns {
     const holder = this.#holderOf(key)
     if (holder === undefined) return
     const { clock } = this.#group.internals
-    const sinceMs = this.#heldSinceMs.get(holder) ?? clock.now()
-    this.#heldSinceMs.set(holder, sinceMs)
+    const sinceMs = this.#heldSinceMs.getOrInsertComputed(holder, () => clock.now())
     if (clock.now() < sinceMs + STARVING_MS) return
     while (this.#holderOf(key) === holder && clock.now() < sinceMs + STARVING_MS_MAX && !this.#group.signal.aborted) {
-      const pause = deferred<void>()
+      const pause = Promise.withResolvers<void>()
       this.#group.internals.after(TURN_MS, pause.resolve)
       // No timer fires after this member has left.
       await abortable(pause.promise, signal).finally(onAbort(this.#group.signal, () => pause.resolve()))

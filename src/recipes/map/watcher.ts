@@ -1,4 +1,4 @@
-import { aborted, type Deferred, deferred, onAbort } from '../../base/async.js'
+import { aborted, onAbort } from '../../base/async.js'
 import { onIteratorTaken, type Reader, traceBody } from '../../base/reader.js'
 import type { TurnBudget } from '../../runtime/turn-budget.js'
 import type { MapEntry } from '../../services/machines/map.js'
@@ -77,7 +77,7 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
   #count = 0
   /** By key: its last unread change. */
   readonly #latest = new Map<string, Unread>()
-  readonly #readers: Deferred<IteratorResult<WatchEvent<V>, undefined>>[] = []
+  readonly #readers: PromiseWithResolvers<IteratorResult<WatchEvent<V>, undefined>>[] = []
   /** Ends when the reader may continue. */
   #pause: Promise<void> | undefined
   #isIterated = false
@@ -166,7 +166,7 @@ export class Watcher<V> implements MapWatcher<V>, Reader {
       this.#error = undefined
       return error === undefined ? Promise.resolve(DONE) : Promise.reject(error)
     }
-    const reader = deferred<IteratorResult<WatchEvent<V>, undefined>>()
+    const reader = Promise.withResolvers<IteratorResult<WatchEvent<V>, undefined>>()
     this.#readers.push(reader)
     return reader.promise
   }

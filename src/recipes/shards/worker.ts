@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import type { Group } from 'tutti'
-import { abortable, deferred, onAbort } from '../../base/async.js'
+import { abortable, onAbort } from '../../base/async.js'
 import { AsyncScope } from '../../base/async-scope.js'
 import { lockOf, SHARD_LOCK_PREFIX, type ShardList, shardAt } from '../../services/machines/shards.js'
 import { campaign } from '../lock/candidacy.js'
@@ -42,7 +42,7 @@ export class ShardWorker implements Worker {
     const { name } = this.#call
     const remove = table.enrol(name, this)
     const stop = () => this.#stop(signal?.reason)
-    const ended = deferred<void>()
+    const ended = Promise.withResolvers<void>()
     const forgetSignal = onAbort(signal, stop)
     const forgetLeaving = this.#group.internals.beforeLeaving(() => {
       stop()
@@ -114,7 +114,7 @@ export class ShardWorker implements Worker {
   }
 
   async #work(shard: number | string, subject: string, lease: Lease): Promise<void> {
-    const settled = deferred<void>()
+    const settled = Promise.withResolvers<void>()
     const forget = onAbort(lease.signal, () => {
       const remedy =
         `${subject} is still running although its signal has aborted, and the next owner waits for it. ` +

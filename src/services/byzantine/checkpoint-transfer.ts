@@ -1,4 +1,3 @@
-import { deferred } from '../../base/async.js'
 import type { CheckpointTask, DeliveredEvent, Delivery, EpochMembers, StateEvent } from '../../base/delivery.js'
 import { stateError } from '../../base/errors.js'
 import type { GroupState, Member } from '../../base/types.js'
@@ -108,7 +107,7 @@ export class CheckpointTransfer implements Transfer {
       if (task.trimsLog) this.#warnOfLoss()
       return this.#fill(draft, { state: [] })
     }
-    const released = deferred<null>()
+    const released = Promise.withResolvers<null>()
     let hasBegun = false
     const begin = (): Promise<null> => {
       hasBegun = true

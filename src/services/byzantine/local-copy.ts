@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../../base/async.js'
 import { messageOf, stateError, TuttiError } from '../../base/errors.js'
 import type { StoredSnapshot } from '../../protocol/byzantine/storage/snapshot-store.js'
 import type { Machine } from '../machines/contract.js'
@@ -30,7 +29,7 @@ interface Load {
   applied: number
   /** The state that the application sees until the new one has reached the place at which the load began. */
   former: { readonly state: unknown } | undefined
-  readonly done: Deferred<void>
+  readonly done: PromiseWithResolvers<void>
 }
 
 /** The application's copy of a stored state. */
@@ -92,7 +91,7 @@ export class LocalCopy {
   load(): Promise<void> {
     const { base, baseVersion, changes } = this.#host.basis()
     const former = this.#load?.former ?? { state: this.#state }
-    const load = { changes, applied: 0, former, done: this.#load?.done ?? deferred<void>() }
+    const load = { changes, applied: 0, former, done: this.#load?.done ?? Promise.withResolvers<void>() }
     this.#load = load
     this.#version = baseVersion
     this.candidate = undefined

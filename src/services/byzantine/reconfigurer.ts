@@ -1,4 +1,4 @@
-import { aborted, checkSignal, deferred, onAbort } from '../../base/async.js'
+import { aborted, checkSignal, onAbort } from '../../base/async.js'
 import { invariant, type TuttiError } from '../../base/errors.js'
 import { ByzantineEngine } from '../../protocol/byzantine/engine.js'
 import type { ListedMember } from '../../protocol/byzantine/messages.js'
@@ -52,7 +52,7 @@ export class Reconfigurer implements Service {
       .sort()
       .map((name): ListedMember => ({ name, key: keys.encode(`members.${name}`, members[name]) }))
     lifecycle.check(signal)
-    const call = deferred<void>()
+    const call = Promise.withResolvers<void>()
     this.#engine.reconfigure(listed, call)
     const detach = onAbort(signal, () => {
       this.#engine.changes.remove(call)

@@ -1,4 +1,3 @@
-import { deferred } from '../../base/async.js'
 import type { ClockPort } from '../../base/ports.js'
 import type { Scheduler, Steps } from './scheduler.js'
 
@@ -29,7 +28,7 @@ export class ReplayQueue {
     }
     this.#inputs.push({ cost, run })
     if (this.drained !== undefined) return
-    const { promise, resolve } = deferred<void>()
+    const { promise, resolve } = Promise.withResolvers<void>()
     this.drained = promise
     this.#scheduler.start(this.#drain(resolve))
   }

@@ -1,4 +1,3 @@
-import { deferred } from '../../base/async.js'
 import type { Member } from '../../base/types.js'
 import { type Answer, CallError, type CallOptions, CallReply, type Tally } from './types.js'
 import { AnswerVote, dissents } from './vote.js'
@@ -7,14 +6,14 @@ export type DissentListener = (answer: Answer, reply: CallReply) => void
 
 /** One call at its caller. It outlives its result, because a wrong answer can arrive after the majority. */
 export class Call {
-  readonly result = deferred<CallReply | Answer[]>()
+  readonly result = Promise.withResolvers<CallReply | Answer[]>()
   readonly options: CallOptions
   readonly startMs: number
   /** Undefined until the request is delivered here. */
   vote: AnswerVote | undefined
   hasResult = false
   readonly #onDissent: DissentListener
-  readonly #final = deferred<Tally>()
+  readonly #final = Promise.withResolvers<Tally>()
   /** Answers that have overtaken the request, by incarnation. */
   readonly #early = new Map<string, Answer | null>()
   #index = 0

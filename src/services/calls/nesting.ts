@@ -1,4 +1,4 @@
-import { OnDemandStorage } from '../../base/on-demand-storage.js'
+import { AsyncLocalStorage } from 'node:async_hooks'
 
 /** One run of a handler. A call from it to one of `channels` would wait for itself. */
 export interface HandlerFrame {
@@ -7,10 +7,10 @@ export interface HandlerFrame {
   channels: readonly number[]
 }
 
-export const frames = new OnDemandStorage<HandlerFrame>()
+export const frames = new AsyncLocalStorage<HandlerFrame>()
 
 /** The channels of that member whose handlers wait for the running code. */
 export function waitingChannels(member: object): readonly number[] {
-  const frame = frames.current
+  const frame = frames.getStore()
   return frame?.member === member ? frame.channels : []
 }

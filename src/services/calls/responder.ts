@@ -1,5 +1,4 @@
 import { inspect } from 'node:util'
-import { deferred } from '../../base/async.js'
 import { AsyncScope } from '../../base/async-scope.js'
 import { describeThrown, optionError, TuttiError } from '../../base/errors.js'
 import type { Member } from '../../base/types.js'
@@ -41,7 +40,7 @@ interface Job {
 /** Runs the handler of one channel: one request at a time, each after the messages that precede it. */
 export class CallResponder {
   /** Resolves when this member is in the electorate. */
-  readonly opened = deferred<void>()
+  readonly opened = Promise.withResolvers<void>()
   readonly #handler: CallHandler
   readonly #scope = new AsyncScope()
   readonly #events: EventQueue
@@ -89,7 +88,6 @@ export class CallResponder {
     this.#requestsEnd = new AbortController()
     for (const { payload } of this.#jobs.splice(0)) this.#release(payload.data.length)
     requestsEnd.abort()
-    frames.disableIfIdle()
   }
 
   /** Drops all requests, and tells their callers. */
@@ -113,7 +111,6 @@ export class CallResponder {
     const { ancestors, channel } = job.payload
     const frame: HandlerFrame = { member: this.#host, channels: [...ancestors, channel] }
     const finish = (status: AnswerStatus, data: Uint8Array): void => {
-      if (frame.channels.length > 0) frames.end(this.#host.context.driver)
       frame.channels = []
       this.#running = undefined
       this.#send(job, status, data)
@@ -124,7 +121,7 @@ export class CallResponder {
     this.#running = job
     this.#stalledMs = 0
     try {
-      const value = this.#scope.run(() => frames.begin(frame, () => this.#handler(job.request)))
+      const value = this.#scope.run(() => frames.run(frame, () => this.#handler(job.request)))
       if (isData(value)) return returned(value)
       Promise.resolve(value)
         .then(returned)

@@ -1,13 +1,13 @@
 // Two members that ask each other back would deadlock if all their requests shared one limit: each has filled it with
 // requests whose listeners wait for a request in the other direction. So the requests that a listener makes have a
-// limit of their own. An `AsyncLocalStorage` tells which listener makes a request, but is slow before Node.js 24.
+// limit of their own. An `AsyncLocalStorage` tells which listener makes a request, but each run takes time.
 // Therefore only the listeners in the second half of a caller's limit are tracked. That half can always proceed, and
 // makes room for the rest.
 //
 // A member does not know its callers' limits, so it goes by its own lowest one. That is enough: in a cycle of members
 // that wait for each other, at least one has a limit that is no higher than its caller's.
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { describeThrown, TuttiError } from '../../base/errors.js'
-import { OnDemandStorage } from '../../base/on-demand-storage.js'
 import type { Member } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { tooLarge } from '../../runtime/send-options.js'
@@ -18,9 +18,9 @@ import { FAILED, frameOf, NO_LISTENER, REASON_CHARACTERS_MAX, REPLY, writeHeader
 import type { RequestEnding } from './request.js'
 import type { RequestTallies, RequestTally } from './tally.js'
 
-const runs = new OnDemandStorage<ListenerRun>()
+const runs = new AsyncLocalStorage<ListenerRun>()
 
-export const currentRun = (): ListenerRun | undefined => runs.current
+export const currentRun = (): ListenerRun | undefined => runs.getStore()
 
 interface UnansweredAsks {
   count: number
@@ -32,8 +32,6 @@ export class RemoteCaller {
   lastId: number | undefined
   /** How many of its requests have not been answered. */
   held = 0
-  /** Those of them that are tracked. */
-  readonly #tracked = new Set<ListenerRun>()
   /** By number: its requests to responders that were not answered at once, and for which it still waits. */
   readonly awaited = new Map<number, IncomingRequest>()
   /** Its calls of `ask` that a listener has yet to answer. `close` ends them all, and replaces this object. */
@@ -52,18 +50,11 @@ export class RemoteCaller {
     return this.#channel.payloadBytesMax
   }
 
-  /** Calls a listener whose requests get a limit of their own. */
-  track<T>(run: ListenerRun, listener: () => T): T {
-    this.#tracked.add(run)
-    return runs.begin(run, listener)
-  }
-
   /** @throws TuttiError if the frame is too large */
-  answer(frame: Uint8Array, run: ListenerRun | undefined): void {
+  answer(frame: Uint8Array): void {
     const channel = this.#channel
     if (frame.length > this.answerBytesMax) throw tooLarge(frame.length, this.answerBytesMax)
     this.held--
-    if (run !== undefined && this.#tracked.delete(run)) runs.end(this.#context.driver)
     if (channel.offer(this.#incarnation, frame, IN_ORDER)) return
     channel.tell(this.#incarnation, frame, IN_ORDER).catch(this.#context.onSendError)
   }
@@ -74,10 +65,6 @@ export class RemoteCaller {
     if (this.asks.count > 0) tallies.ofAsk.running -= this.asks.count
     this.asks = { count: 0 }
     for (const request of this.awaited.values()) request.onGivenUp()
-    // Listeners that never answer must not keep the storage enabled.
-    for (const _ of this.#tracked) runs.end(this.#context.driver)
-    this.#tracked.clear()
-    runs.disableIfIdle()
   }
 }
 
@@ -132,7 +119,7 @@ export class IncomingRequest implements RequestEnding {
   handle<T>(tally: RequestTally, listener: () => T): T {
     this.#tally = tally
     tally.running++
-    return this.#run === undefined ? listener() : this.#caller.track(this.#run, listener)
+    return this.#run === undefined ? listener() : runs.run(this.#run, listener)
   }
 
   /** Like `handle`, for the listeners of `ask`. */
@@ -159,7 +146,7 @@ export class IncomingRequest implements RequestEnding {
   /** @throws TuttiError if the frame is too large. The request then still needs an answer */
   answer(kind: number, frame: Uint8Array): void {
     writeHeader(frame, kind, this.#id, 0)
-    this.#caller.answer(frame, this.#run)
+    this.#caller.answer(frame)
     if (this.#state === 'awaited') this.#caller.awaited.delete(this.#id)
     if (this.#tally !== undefined) this.#count(this.#tally, kind)
   }

@@ -78,8 +78,7 @@ export class RequestTallies {
 
   /** @param pattern  null for the requests that have no responder */
   of(bus: string, pattern: string | null): RequestTally {
-    const tallies = this.#buses.get(bus) ?? new Map<string | null, RequestTally>()
-    this.#buses.set(bus, tallies)
+    const tallies = this.#buses.getOrInsertComputed(bus, () => new Map<string | null, RequestTally>())
     const known = tallies.get(pattern)
     if (known !== undefined) return known
     const needsPlace = pattern !== null && pattern !== FURTHER_PATTERNS

@@ -1,6 +1,6 @@
 // Rule T2 is defined in docs/internals/commit.md.
 
-import { abortable, aborted, deferred, onAbort } from '../../base/async.js'
+import { abortable, aborted, onAbort } from '../../base/async.js'
 import { TuttiError } from '../../base/errors.js'
 import type { Abort, Decision } from '../../protocol/commit/decision.js'
 import type { OperationOf } from '../../protocol/commit/table.js'
@@ -66,7 +66,7 @@ export class TransactionCaller {
     const isChosen = begin[5] === true
     const running = isChosen ? this.#calls.get(id) : undefined
     if (running !== undefined) return abortable(running.promise, signal)
-    const { promise, resolve, reject } = deferred<Committed>()
+    const { promise, resolve, reject } = Promise.withResolvers<Committed>()
     const forget = onAbort(signal, () => this.#cancel(id))
     // A participant may await a send of its own.
     const end = this.#host.channel.readAhead.duringWait()

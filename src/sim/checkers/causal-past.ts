@@ -48,8 +48,7 @@ export function causalPasts(history: History): CausalPasts {
       const heard = stay.deliveries.filter(
         item => item.order === 'causal' && item.incarnation !== sender.incarnation && isSingle(item),
       )
-      const past = pasts.get(stay.view) ?? new Map<string, Predecessor[]>()
-      pasts.set(stay.view, past)
+      const past = pasts.getOrInsertComputed(stay.view, () => new Map<string, Predecessor[]>())
       let at = 0
       let before: Predecessor | undefined
       for (const { key, line } of here) {
@@ -80,8 +79,7 @@ const heardOf = (item: TracedDelivery): Predecessor => ({
 function deliveredIn({ lives }: History): Map<string, Set<string>> {
   const delivered = new Map<string, Set<string>>()
   for (const stay of lives.flatMap(life => life.stays)) {
-    const ids = delivered.get(stay.view) ?? new Set<string>()
-    delivered.set(stay.view, ids)
+    const ids = delivered.getOrInsertComputed(stay.view, () => new Set<string>())
     for (const item of causalOf(stay)) ids.add(idOf(item))
   }
   return delivered

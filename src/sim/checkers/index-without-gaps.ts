@@ -46,10 +46,12 @@ function lineages(lives: readonly Life[]): Span[][] {
   const isFinal = finalityOf({ lives })
   for (const life of lives) {
     for (const stay of life.stays) {
-      const views = lineages.get(stay.era) ?? new Map<number, Span>()
-      lineages.set(stay.era, views)
-      const span = views.get(stay.id) ?? { id: stay.id, by: new Map<number, Life>(), isWhole: false }
-      views.set(stay.id, span)
+      const views = lineages.getOrInsertComputed(stay.era, () => new Map<number, Span>())
+      const span = views.getOrInsertComputed(stay.id, () => ({
+        id: stay.id,
+        by: new Map<number, Life>(),
+        isWhole: false,
+      }))
       span.isWhole ||= stay.end === 'survived'
       const items = totalOf(stay)
       // A final message makes every earlier index final.

@@ -93,8 +93,7 @@ class Debts {
   }
 
   #add({ view }: Stay, id: string, what: string, why: string): boolean {
-    const owed = this.#byView.get(view) ?? new Map<string, Debt>()
-    this.#byView.set(view, owed)
+    const owed = this.#byView.getOrInsertComputed(view, () => new Map<string, Debt>())
     if (owed.has(id)) return false
     owed.set(id, { what, why })
     return true

@@ -70,8 +70,7 @@ function packedByView({ lives }: History): Map<string, Packed[]> {
       const { packedIn, refused, key, order } = send
       if (packedIn === undefined || refused || (packedIn.end === 'broken' && !isConfirmed(send, packedIn, sender)))
         continue
-      const item = stays.get(packedIn) ?? { sender, end: packedIn.end, keys: [], resting: [] }
-      stays.set(packedIn, item)
+      const item = stays.getOrInsertComputed(packedIn, () => ({ sender, end: packedIn.end, keys: [], resting: [] }))
       if (order === 'causal' && packedIn.end === 'broken') item.resting.push(key)
       else item.keys.push(key)
     }

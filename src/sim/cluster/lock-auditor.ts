@@ -1,4 +1,3 @@
-import { deferred } from '../../base/async.js'
 import type { Simulation } from '../simulation.js'
 import { at, type WorkloadCheckers } from './checker.js'
 import type { HostProcess } from './process.js'
@@ -40,7 +39,10 @@ export class LockAuditor {
   /** Calls `act` at the moment of the grant, and holds the lock until it has finished. */
   async holding(process: HostProcess, act: () => Promise<void> | void = () => {}): Promise<void> {
     const sim = this.#sim
-    const [granted, done] = [deferred<{ token: bigint; signal: AbortSignal }>(), deferred<void>()]
+    const [granted, done] = [
+      Promise.withResolvers<{ token: bigint; signal: AbortSignal }>(),
+      Promise.withResolvers<void>(),
+    ]
     const call = process.release.lock(process.group!, 'drill', lease => {
       granted.resolve(lease)
       return done.promise

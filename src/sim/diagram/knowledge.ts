@@ -59,8 +59,7 @@ export class MemberKnowledge {
     for (const text of messages)
       if (!waiting.has(text) && !this.#delivered.has(text)) waiting.set(text, { sinceMs: nowMs, needs })
     for (const { origin, number } of position ? [position] : mentions) {
-      const stream = streams.get(origin) ?? { last: 0, missing: new Set() }
-      streams.set(origin, stream)
+      const stream = streams.getOrInsertComputed(origin, () => ({ last: 0, missing: new Set() }))
       while (stream.last < number) stream.missing.add(++stream.last)
       if (position) stream.missing.delete(number)
     }
@@ -112,8 +111,7 @@ export class MemberKnowledge {
   }
 
   #of(view: string): ViewHoldings {
-    const holdings = this.#holdings.get(view) ?? new ViewHoldings()
-    this.#holdings.set(view, holdings)
+    const holdings = this.#holdings.getOrInsertComputed(view, () => new ViewHoldings())
     return holdings
   }
 }

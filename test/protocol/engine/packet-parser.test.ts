@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Slab } from '../../../src/base/slab.js'
 import { newCounters } from '../../../src/protocol/contract/counters.js'
@@ -108,8 +108,8 @@ const packet: fc.Arbitrary<Packet> = fc.record({
   isBroken: fc.constantFrom(false, false, false, false, false, false, false, true),
 })
 
-test('packets of one datagram are passed on in order, and corrupt ones are counted', { tags: 'slow' }, () => {
-  fc.assert(
+test('packets of one datagram are passed on in order, and corrupt ones are counted', { tags: 'slow' }, async () => {
+  await fc.assert(
     fc.property(
       fc.array(packet, { minLength: 1, maxLength: 2 * TRAIN_PACKETS_MAX }),
       fc.nat(100),

@@ -1,15 +1,15 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { NOT_REUSED, Slab, SlabPool } from '../../../src/base/slab.js'
 import { Assembly } from '../../../src/wire/fragments.js'
 
 describe('a pool', () => {
-  test('never gives out a slab that is held', { tags: 'slow' }, () => {
+  test('never gives out a slab that is held', { tags: 'slow' }, async () => {
     const act = fc.record({
       does: fc.constantFrom('take', 'take', 'hold', 'release', 'release'),
       which: fc.nat(20),
     })
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(act, { maxLength: 200, size: 'max' }), acts => {
         let allocated = 0
         const pool = new SlabPool(8, 2, bytes => {
@@ -53,9 +53,9 @@ describe('a pool', () => {
 })
 
 describe('reassembled messages', { tags: 'slow' }, () => {
-  test('do not overlap in memory while they are held', () => {
+  test('do not overlap in memory while they are held', async () => {
     const bytes = fc.oneof(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 400 }))
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(bytes, fc.boolean()), { maxLength: 100, size: 'max' }), messages => {
         const assembly = new Assembly(new SlabPool(100, 4, bytes => new Uint8Array(bytes)))
         const live: { slab: Slab; at: number; length: number; mark: number }[] = []

@@ -1,6 +1,5 @@
 import type { MemberReport } from 'tutti'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { deferred } from '../../../src/base/async.js'
 import { linesOf } from '../../../src/cli/top/lines.js'
 import { metricsText } from '../../../src/integrations/observe/metrics.js'
 import { ReportCollector } from '../../../src/integrations/observe/overview.js'
@@ -55,7 +54,7 @@ describe('a member that keeps the window closed (M4)', () => {
   /** Returns a function that lets the member read on. */
   function stopReading({ group, texts }: Application) {
     group.removeAllListeners('message')
-    const resumed = deferred<void>()
+    const resumed = Promise.withResolvers<void>()
     void (async () => {
       for await (const event of group) {
         if (event.type === 'message') texts.push(event.text())

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { LowWater, Stability } from '../../../src/protocol/multicast/stability.js'
 import { plus } from '../../../src/wire/seqno.js'
@@ -32,9 +32,9 @@ test('a member above the lowest mark does not change it', () => {
   expect(low.min).toBe(START)
 })
 
-test('the lowest mark is the minimum of all marks, and each rise is reported, also across the wrap', () => {
+test('the lowest mark is the minimum of all marks, and each rise is reported, also across the wrap', async () => {
   const report = fc.tuple(fc.nat(4), fc.nat(30))
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 }),
       fc.array(report, { maxLength: 60 }),
@@ -55,7 +55,7 @@ test('the lowest mark is the minimum of all marks, and each rise is reported, al
 
 test('a member learns who holds a stream from its sender and, in a small group, from each member', {
   tags: 'slow',
-}, () => {
+}, async () => {
   const SIZE = 4
   const act = fc.record({ member: fc.nat(SIZE - 1), origin: fc.nat(SIZE - 1), upTo: fc.nat(20), isWord: fc.boolean() })
   const property = fc.property(
@@ -84,7 +84,7 @@ test('a member learns who holds a stream from its sender and, in a small group, 
       }
     },
   )
-  fc.assert(property)
+  await fc.assert(property)
 })
 
 test('in a view of two, a packet that this member has received is stable', () => {

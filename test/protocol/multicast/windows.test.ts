@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Slab } from '../../../src/base/slab.js'
 import { BEYOND, DUPLICATE, FRESH, ReceiveWindow } from '../../../src/protocol/multicast/receive-window.js'
@@ -130,7 +130,7 @@ describe('receive window', () => {
     expect([-1, 1, CAPACITY].map(n => window.has(nth(n)))).toEqual([false, false, false])
   })
 
-  test('has the same packets as a simple model after any steps', () => {
+  test('has the same packets as a simple model after any steps', async () => {
     const step = fc.oneof(
       { weight: 5, arbitrary: fc.record({ insert: fc.integer({ min: -2, max: 12 }) }) },
       {
@@ -143,7 +143,7 @@ describe('receive window', () => {
       { weight: 1, arbitrary: fc.record({ release: fc.integer({ min: -1, max: 10 }) }) },
       { weight: 1, arbitrary: fc.record({ announce: fc.integer({ min: -1, max: 12 }) }) },
     )
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 }),
         fc.array(step, { maxLength: 80 }),

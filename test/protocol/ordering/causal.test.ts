@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { CausalOrder } from '../../../src/protocol/ordering/causal.js'
 import { distance, plus } from '../../../src/wire/seqno.js'
@@ -93,8 +93,8 @@ const act = fc.record({
 describe('causal order, for any packets that arrive in any order', () => {
   test('delivers every packet after those that it depends on, and a safe one once all members hold these', {
     tags: 'slow',
-  }, () => {
-    fc.assert(
+  }, async () => {
+    await fc.assert(
       fc.property(fc.array(act, { maxLength: 80, size: 'max' }), acts => {
         const world = new World()
         const { members, streams } = world
@@ -118,8 +118,8 @@ describe('causal order, for any packets that arrive in any order', () => {
     )
   })
 
-  test('does not delay a packet that is not safe for packets that it does not depend on', () => {
-    fc.assert(
+  test('does not delay a packet that is not safe for packets that it does not depend on', async () => {
+    await fc.assert(
       fc.property(fc.array(act, { maxLength: 80, size: 'max' }), acts => {
         const { members, streams } = new World()
         for (const { who, from } of acts) {

@@ -1,17 +1,17 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { FifoOrder } from '../../../src/protocol/ordering/fifo.js'
 import { distance, plus } from '../../../src/wire/seqno.js'
 
 const BEFORE = -5
 
-test('FIFO order keeps safe packets, and later packets of the same sender, until all members hold them', () => {
+test('FIFO order keeps safe packets, and later packets of the same sender, until all members hold them', async () => {
   const act = fc.record({
     rank: fc.nat(2),
     what: fc.constantFrom('plain', 'safe', 'gap', 'stable' as const),
     count: fc.nat(6),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(act, { maxLength: 60, size: 'max' }), acts => {
       const stable = [BEFORE, BEFORE, BEFORE]
       const last = [BEFORE, BEFORE, BEFORE]

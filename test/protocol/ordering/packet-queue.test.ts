@@ -1,16 +1,16 @@
 // @module-tag slow
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { PacketQueue } from '../../../src/protocol/ordering/packet-queue.js'
 
-test('the queue returns packets first in, first out while it grows and wraps', () => {
+test('the queue returns packets first in, first out while it grows and wraps', async () => {
   const act = fc.record({
     seq: fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 }),
     isSafe: fc.boolean(),
     shifts: fc.nat(2),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(act, { maxLength: 200, size: 'max' }), acts => {
       const queue = new PacketQueue()
       const model: { seq: number; isSafe: boolean }[] = []

@@ -1,13 +1,13 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Sequencer } from '../../../src/protocol/ordering/sequencer.js'
 
-test('the sequencer places every packet once, in few runs, senders in the order of their arrival', () => {
+test('the sequencer places every packet once, in few runs, senders in the order of their arrival', async () => {
   const act = fc.oneof(
     fc.record({ rank: fc.nat(4), isSafe: fc.boolean() }),
     fc.record({ max: fc.integer({ min: 1, max: 4 }) }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(act, { maxLength: 60, size: 'max' }), acts => {
       const sequencer = new Sequencer(5)
       const noted = [0, 0, 0, 0, 0]

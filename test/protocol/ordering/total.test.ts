@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Sequencer } from '../../../src/protocol/ordering/sequencer.js'
 import { TotalOrder } from '../../../src/protocol/ordering/total.js'
@@ -122,7 +122,7 @@ function sequenceOf(streams: readonly Packet[][], cut: readonly number[]): strin
 }
 
 describe('members that receive the streams at different speeds', () => {
-  test('deliver one sequence, and end it in the same way at any cut', () => {
+  test('deliver one sequence, and end it in the same way at any cut', async () => {
     const take = fc.record({ who: fc.nat(1), from: fc.nat(SIZE - 1), count: fc.integer({ min: 1, max: 6 }) })
     const property = fc.property(
       fc.array(act, { maxLength: 60, size: 'max' }),
@@ -152,11 +152,11 @@ describe('members that receive the streams at different speeds', () => {
         }
       },
     )
-    fc.assert(property, { numRuns: 1_000 })
+    await fc.assert(property, { numRuns: 1_000 })
   })
 
-  test('deliver every packet once all packets and order runs have arrived', () => {
-    fc.assert(
+  test('deliver every packet once all packets and order runs have arrived', async () => {
+    await fc.assert(
       fc.property(fc.array(act, { maxLength: 60, size: 'max' }), acts => {
         const hears = Array.from(
           { length: 60 },

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Acceptor } from '../../../src/protocol/paxos/acceptor.js'
 import { ballotOf, NO_BALLOT } from '../../../src/protocol/paxos/ballot.js'
@@ -80,9 +80,9 @@ test('an acceptor promises and accepts nothing for ballot 0, which is before eve
 
 test('promises and votes never fall, and no vote is ahead of the promise, for any requests in any order', {
   tags: 'slow',
-}, () => {
+}, async () => {
   const request = fc.record({ kind: fc.constantFrom('prepare', 'accept'), ballot: fc.integer({ min: 1, max: 12 }) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(request, { maxLength: 40 }), requests => {
       const acceptor = new Acceptor<string>()
       for (const { kind, ballot } of requests) {

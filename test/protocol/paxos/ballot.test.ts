@@ -1,12 +1,12 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ballotOf, NO_BALLOT, proposerOf, roundOf } from '../../../src/protocol/paxos/ballot.js'
 
 const round = fc.integer({ min: 1, max: 2 ** 37 - 1 })
 const rank = fc.integer({ min: 0, max: 2 ** 16 - 1 })
 
-test('B1: ballots differ unless both round and rank are the same, and are ordered by round, then by rank', () => {
-  fc.assert(
+test('B1: ballots differ unless both round and rank are the same, and are ordered by round, then by rank', async () => {
+  await fc.assert(
     fc.property(round, rank, round, rank, (round, rank, otherRound, otherRank) => {
       const order = Math.sign(round - otherRound) || Math.sign(rank - otherRank)
       expect(Math.sign(ballotOf(round, rank) - ballotOf(otherRound, otherRank))).toBe(order)
@@ -15,8 +15,8 @@ test('B1: ballots differ unless both round and rank are the same, and are ordere
   expect(ballotOf(2, 0)).toBeGreaterThan(ballotOf(1, 2 ** 16 - 1))
 })
 
-test('the round and the rank can be read from a ballot', () => {
-  fc.assert(
+test('the round and the rank can be read from a ballot', async () => {
+  await fc.assert(
     fc.property(round, rank, (round, rank) => {
       expect(roundOf(ballotOf(round, rank))).toBe(round)
       expect(proposerOf(ballotOf(round, rank))).toBe(rank)

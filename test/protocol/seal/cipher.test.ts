@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { agrees, loadCipher } from '../../../src/node/crypto/native-cipher.js'
 import { portableCipher } from '../../../src/protocol/seal/cipher.js'
@@ -57,7 +57,7 @@ test.each(Object.entries({ portable: portableCipher, native }))('the %s cipher m
   }
 })
 
-test('no key and nonce repeat across restarts, rotations and exhausted epochs', { tags: 'slow' }, () => {
+test('no key and nonce repeat across restarts, rotations and exhausted epochs', { tags: 'slow' }, async () => {
   const used: string[] = []
   const cipher: typeof native = {
     ...native,
@@ -75,10 +75,10 @@ test('no key and nonce repeat across restarts, rotations and exhausted epochs', 
     expect(new Set(used).size).toBe(used.length)
     expect(used.every(pair => Number.parseInt(pair.slice(-8), 16) < 4)).toBe(true)
   })
-  fc.assert(property, { seed: 1, numRuns: 30 })
+  await fc.assert(property, { seed: 1, numRuns: 30 })
 })
 
-test('the replay window accepts each recent counter exactly once', () => {
+test('the replay window accepts each recent counter exactly once', async () => {
   const counters = fc.array(
     fc.tuple(fc.nat(6), fc.nat(3)).map(([far, near]) => far * 4_096 + near * 31),
     { minLength: 40 },
@@ -94,5 +94,5 @@ test('the replay window accepts each recent counter exactly once', () => {
     }
     return true
   })
-  fc.assert(property, { seed: 1 })
+  await fc.assert(property, { seed: 1 })
 })

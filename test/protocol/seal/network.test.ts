@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import type { NetworkHandler, NetworkPort } from '../../../src/base/ports.js'
 import { loadCipher } from '../../../src/node/crypto/native-cipher.js'
@@ -220,7 +220,7 @@ test('a process with another secret gets one short notice, which it does not ans
 
 test.each(Object.entries({ portable: portableCipher, native }))(
   'no damaged packet passes the %s cipher',
-  (_, cipher) => {
+  async (_, cipher) => {
     const [a, b] = pair([OLD], cipher)
     const [packet] = a.seal('genuine')
     const isRefused = (bytes: Uint8Array) => b.take(a, [bytes]).length === 0 && !b.handler.isAuthentic!(bytes)
@@ -231,7 +231,7 @@ test.each(Object.entries({ portable: portableCipher, native }))(
       fc.uint8Array({ maxLength: 150, size: 'max' }),
       (kept, rest) => isRefused(Uint8Array.of(...packet.subarray(0, kept), ...rest)),
     )
-    fc.assert(spliced, { seed: 1, numRuns: byTier(300, 10_000, 500_000) })
+    await fc.assert(spliced, { seed: 1, numRuns: byTier(300, 10_000, 500_000) })
     expect([b.handler.isAuthentic!(packet), b.take(a, [packet])]).toEqual([true, ['genuine']])
   },
 )

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { secretsIn } from '../../../src/protocol/seal/secrets.js'
 
@@ -30,13 +30,13 @@ test('binary bytes count exactly', () => {
   expect(secretsIn(bytes)).toEqual([bytes])
 })
 
-test('every usual encoding of random bytes is taken as it is', { tags: 'slow' }, () => {
+test('every usual encoding of random bytes is taken as it is', { tags: 'slow' }, async () => {
   const bytes = fc.nat().map(seed => createHash('sha256').update(`${seed}`).digest())
   const property = fc.property(bytes, fc.constantFrom('hex', 'base64', 'base64url'), (bytes, encoding) => {
     const text = bytes.toString(encoding)
     expect(textsIn(`${text}\n${text}\n`)).toEqual([text, text])
   })
-  fc.assert(property, { seed: 1, numRuns: 1_000 })
+  await fc.assert(property, { seed: 1, numRuns: 1_000 })
 })
 
 test.each<[unknown, RegExp]>([

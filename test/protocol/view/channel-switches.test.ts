@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Slab, SlabPool } from '../../../src/base/slab.js'
 import { Throttle } from '../../../src/protocol/congestion/throttle.js'
@@ -109,12 +109,12 @@ const anyMessages: fc.Arbitrary<Sent[]> = fc
 const RUNS = { seed: 1, numRuns: byTier(150, 1_000) }
 
 describe('messages on any channels', () => {
-  test('are read as they were sent, with and without padding', { tags: 'slow' }, () => {
+  test('are read as they were sent, with and without padding', { tags: 'slow' }, async () => {
     const slabs = fc.constantFrom(1_024, 4_096, 65_536)
     const property = fc.property(anyMessages, fc.boolean(), slabs, (messages, isScarce, slabBytes) => {
       expect(read(write(messages, { isScarce }), { slabBytes })).toMatchObject({ messages, malformed: 0 })
     })
-    fc.assert(property, RUNS)
+    await fc.assert(property, RUNS)
   })
 
   test.each([2, 1_000])('cost five bytes more each if they alternate between %i', channels => {
@@ -169,7 +169,7 @@ describe('malformed bodies', () => {
     expect(outcome([...TO_7, 0x80, 0, 0, 0, 9, ...A, ...TO_7])).toEqual([[9], 0])
   })
 
-  test('damaged packets are read alike, however the memory of a member is laid out', { tags: 'slow' }, () => {
+  test('damaged packets are read alike, however the memory of a member is laid out', { tags: 'slow' }, async () => {
     const damage = fc.array(fc.tuple(fc.nat(), fc.nat(), fc.constantFrom(0, 1, 0x80, 0xff)), { maxLength: 30 })
     const property = fc.property(anyMessages, damage, (messages, changes) => {
       const packets = write(messages, { isScarce: true })
@@ -181,6 +181,6 @@ describe('malformed bodies', () => {
       const [small, large] = [256, 65_536].map(slabBytes => read(packets, { slabBytes }))
       expect([small.messages, small.malformed]).toEqual([large.messages, large.malformed])
     })
-    fc.assert(property, RUNS)
+    await fc.assert(property, RUNS)
   })
 })

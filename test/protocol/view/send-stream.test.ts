@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Slab, SlabPool } from '../../../src/base/slab.js'
 import { Throttle } from '../../../src/protocol/congestion/throttle.js'
@@ -136,7 +136,7 @@ describe('a stream within one host', () => {
     expect(lengthsOf(new Bench(), sizes).at(-1)).toBe(PACKET_BYTES)
   })
 
-  test('has trains that the kernel cuts into its packets, however the sizes change', { tags: 'slow' }, () => {
+  test('has trains that the kernel cuts into its packets, however the sizes change', { tags: 'slow' }, async () => {
     const burst = fc.record({
       count: fc.constantFrom(1, 2, 70, 130),
       length: fc.oneof(fc.integer({ min: 315, max: 480 }), fc.nat(600)),
@@ -161,7 +161,7 @@ describe('a stream within one host', () => {
       out.wedge()
       expect(read(bench.takePackets().filter(packet => wire.kindOf(packet, 0) === wire.DATA)).messages).toEqual(sent)
     })
-    fc.assert(property, { numRuns: 200 })
+    await fc.assert(property, { numRuns: 200 })
   })
 })
 
@@ -176,7 +176,7 @@ describe('messages of all classes in one stream', () => {
     { weight: 1, arbitrary: fc.record({ ride: fc.integer({ min: 1, max: 600 }) }) },
   )
 
-  test('are read as they were sent, each class in its order, in trains of full packets', { tags: 'slow' }, () => {
+  test('are read as they were sent, each class in its order, in trains of full packets', { tags: 'slow' }, async () => {
     const property = fc.property(fc.array(act, { maxLength: 60, size: 'max' }), acts => {
       const bench = new Bench()
       const { out } = bench
@@ -222,7 +222,7 @@ describe('messages of all classes in one stream', () => {
       expect(got.messages).toEqual(sent)
       expect(got.runs).toHaveLength(runs)
     })
-    fc.assert(property, { numRuns: 200 })
+    await fc.assert(property, { numRuns: 200 })
   })
 
   test('a causal one says all that was delivered before it was taken', () => {

@@ -16,8 +16,8 @@ function filesUnder(path: string): string[] {
 /** Layers that may use clocks, timers and randomness. All others receive them as inputs. */
 const CLOCK_LAYERS = /^src\/(node|sim|cli|recipes|integrations|index)[/.]/
 const CLOCKS = /\b(Date|performance|Math\.random|setTimeout|setInterval|setImmediate|process)\b\s*[.(]/
-/** `new Date(ms)`, `Date.prototype`, `process.emitWarning` and `process.nextTick` read no clock. */
-const HARMLESS = /\/\*[\s\S]*?\*\/|\/\/.*$|new Date\((?!\))|Date\.prototype|process\.(emitWarning|nextTick)/gm
+/** `new Date(ms)`, `Date.prototype`, and those members of `process` read no clock. */
+const HARMLESS = /\/\*[\s\S]*?\*\/|\/\/.*$|new Date\((?!\))|Date\.prototype|process\.(emitWarning|nextTick|version)/gm
 const usesClock = (text: string) => CLOCKS.test(text.replace(HARMLESS, ''))
 
 test('only ports use clocks, timers and randomness', () => {
@@ -39,6 +39,13 @@ test('no file has open tasks, focused tests or silenced checks', () => {
   const files = ['src', 'test', 'bench', 'examples', 'scripts', 'proto', 'docs', '.ci', ...topLevel].flatMap(filesUnder)
   const isOpen = (text: string) => !text.includes('\0') && open.test(text)
   expect(files.filter(path => isOpen(textOf(path)))).toEqual(['test/repo/architecture/tidy.test.ts'])
+})
+
+test('every property is awaited, or its test would end before it fails', () => {
+  const floating = /^\s*fc\.assert\(/m
+  const isFloating = (text: string) => floating.test(text.replaceAll(/=>\s+/g, '=> '))
+  expect(filesUnder('test').filter(path => path.endsWith('.ts') && isFloating(textOf(path)))).toEqual([])
+  expect(['{\n', 'await ', '() =>\n'].map(before => isFloating(`${before}fc.assert(p)`))).toEqual([true, false, false])
 })
 
 const EXPORTED_TYPE = /(?<=^export (?:abstract )?(?:type|interface|class|enum) )\w+/gm

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { feedCostOf } from '../../../bench/feed/run.js'
 import { inRounds } from '../../../bench/harness/rounds.js'
@@ -48,10 +48,10 @@ describe('the costs of a link and of a feed', () => {
     })
   })
 
-  it('let TCP deliver whole messages, however the stream is cut', { tags: 'slow' }, () => {
+  it('let TCP deliver whole messages, however the stream is cut', { tags: 'slow' }, async () => {
     const anyMessages = fc.array(fc.uint8Array({ minLength: 1, maxLength: 12 }))
     const anySizes = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1 })
-    fc.assert(
+    await fc.assert(
       fc.property(anyMessages, anySizes, (messages, sizes) => {
         const stream = Buffer.concat(messages.map(message => framed(message, 2)))
         const delivered: number[][] = []

@@ -1,5 +1,5 @@
 import { runInNewContext } from 'node:vm'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { GraphDecoder } from '../../../src/services/msgpack/graph-reader.js'
 import { summarizeGraph } from '../../../src/services/msgpack/graph-summary.js'
@@ -65,7 +65,7 @@ function apply(root, [target, source, slot, isLink]) {
   else Object.defineProperty(node, key, { value, enumerable: true, configurable: true, writable: true })
 }
 
-test('a restored graph behaves like the original under further changes', { tags: 'slow' }, () => {
+test('a restored graph behaves like the original under further changes', { tags: 'slow' }, async () => {
   const changes = fc.array(fc.tuple(fc.nat(99), fc.nat(99), fc.nat(5), fc.boolean()), { maxLength: 60, size: 'max' })
   const property = fc.property(changes, changes, fc.integer({ min: 1, max: 99 }), (before, after, step) => {
     const state = { list: [], index: new Map() }
@@ -76,16 +76,16 @@ test('a restored graph behaves like the original under further changes', { tags:
     for (const change of after) for (const each of [state, restored]) apply(each, change)
     expect(shapeOf(restored)).toEqual(shapeOf(state))
   })
-  fc.assert(property, { seed: 1, numRuns: SOAK ? 20_000 : 1_000 })
+  await fc.assert(property, { seed: 1, numRuns: SOAK ? 20_000 : 1_000 })
 })
 
-test('a tree has the bytes that earlier releases read', { tags: 'slow' }, () => {
+test('a tree has the bytes that earlier releases read', { tags: 'slow' }, async () => {
   const property = fc.property(fc.json(), text => {
     const value = () => JSON.parse(text)
     const state = [value(), new Map([[1, value()]]), new Set([value()]), new Date(1), undefined]
     expect(encode({ state }).equals(packState(state))).toBe(true)
   })
-  fc.assert(property, { seed: 1 })
+  await fc.assert(property, { seed: 1 })
 })
 
 test('a large tree is encoded and summarized in slices, and is a plain value', { tags: 'slow' }, () => {

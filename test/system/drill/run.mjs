@@ -1,4 +1,4 @@
-// `npm run drill -- --help` lists the flags. Vite loads the TypeScript, which Node.js 20 cannot.
+// `npm run drill -- --help` lists the flags. Vite loads the TypeScript, whose imports name `.js` files.
 import { join } from 'node:path'
 import { runnerImport } from 'vite'
 

@@ -2,16 +2,13 @@
  * Preloaded into an example, so that a test runs the file as it is: `join` gets the loopback interface, the port and other options of the test, unless
  * the example passes its own. The file is also the loader that puts `tutti.mjs` in place of the package.
  */
-import Module from 'node:module'
-import { isMainThread } from 'node:worker_threads'
+import { registerHooks } from 'node:module'
 
 const wrapper = new URL('tutti.mjs', import.meta.url).href
 
-// Node.js 20 has only `register`, and 26 warns about it.
-if (Module.registerHooks) Module.registerHooks({ resolve })
-else if (isMainThread) Module.register(import.meta.url)
+registerHooks({ resolve })
 
-export function resolve(specifier, context, next) {
+function resolve(specifier, context, next) {
   const isForExample = specifier === 'tutti' && context.parentURL !== wrapper
   return isForExample ? { url: wrapper, shortCircuit: true } : next(specifier, context)
 }

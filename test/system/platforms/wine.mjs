@@ -25,7 +25,7 @@ function run(program, ...args) {
 }
 
 function fetchNode() {
-  const source = ['--platform', 'win-64', '--no-deps', '--override-channels', '-c', 'conda-forge', 'nodejs=22']
+  const source = ['--platform', 'win-64', '--no-deps', '--override-channels', '-c', 'conda-forge', 'nodejs=26']
   run('micromamba', 'create', '-q', '-y', '-p', join(folder, 'node'), ...source)
   return join(folder, 'node/node.exe')
 }

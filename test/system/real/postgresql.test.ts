@@ -10,7 +10,6 @@ import { join as joinGroup } from 'tutti'
 import { postgres, type Work } from 'tutti/postgresql'
 import { transactions } from 'tutti/transactions'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { deferred } from '../../../src/base/async.js'
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
 import { freePort } from '../../ports.js'
 import { expectShown } from '../../repo/docs/outputs.js'
@@ -73,7 +72,7 @@ describe.runIf(hasPostgres)('with a PostgreSQL server', { tags: 'slow' }, () => 
   afterAll(() => server.remove(), 60_000)
 
   test('a prepare that begins after the abort, or is overtaken by it, holds nothing (T8)', async () => {
-    const [working, resume] = [deferred<void>(), deferred<void>()]
+    const [working, resume] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     const [late, overtaken] = [newTx(), newTx()]
     const successor = await open()
     await successor.abort(late)

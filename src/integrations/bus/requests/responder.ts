@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 import type { Channel, Member, Message } from 'tutti'
-import { deferred, NOTHING, onAbort } from '../../../base/async.js'
+import { NOTHING, onAbort } from '../../../base/async.js'
 import { AsyncScope } from '../../../base/async-scope.js'
 import type { HandlerPool } from '../../../services/requests/handler-pool.js'
 import type { IncomingRequest } from '../../../services/requests/incoming.js'
@@ -39,7 +39,7 @@ export class TopicResponder implements Responder {
   readonly #handler: RequestHandler
   readonly #lateFailures: LateFailures
   readonly #scope = new AsyncScope()
-  readonly #ended = deferred<void>()
+  readonly #ended = Promise.withResolvers<void>()
   readonly #runningMax: number
   /** 'draining': it is closed, but requests still wait for a handler. 'closing': only the running ones are left. */
   #state: 'joining' | 'open' | 'draining' | 'closing' = 'joining'

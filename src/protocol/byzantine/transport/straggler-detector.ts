@@ -85,8 +85,11 @@ export class StragglerDetector {
   }
 
   #receiverOf(rank: number): Receiver {
-    const receiver = this.#receivers.get(rank) ?? { baseMs: Number.POSITIVE_INFINITY, lateReports: 0, from: undefined }
-    this.#receivers.set(rank, receiver)
+    const receiver = this.#receivers.getOrInsertComputed(rank, () => ({
+      baseMs: Number.POSITIVE_INFINITY,
+      lateReports: 0,
+      from: undefined,
+    }))
     return receiver
   }
 }

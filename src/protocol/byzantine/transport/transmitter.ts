@@ -145,8 +145,10 @@ export class Transmitter {
 
   /** The backlog to which a request of that member is added. */
   backlogOf(peer: ByzantinePeer, to: Endpoint, nowMs: number): RepairBacklog {
-    const backlog = this.#backlogs.get(peer.rank) ?? new RepairBacklog(this.#newStreamTo(peer, this.#streams), to)
-    this.#backlogs.set(peer.rank, backlog)
+    const backlog = this.#backlogs.getOrInsertComputed(
+      peer.rank,
+      () => new RepairBacklog(this.#newStreamTo(peer, this.#streams), to),
+    )
     backlog.stream.control.path.estimate.updateMin(this.#quorum.control.path.estimate.leastMs)
     backlog.to = to
     backlog.requestedAtMs = nowMs

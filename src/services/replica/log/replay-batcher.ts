@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../../../base/async.js'
 import type { EncodedChange, LoggedEvent } from '../machine.js'
 
 /** The changes that a suspended copy has missed: those after index `after`, and up to `upTo`. */
@@ -17,7 +16,7 @@ export interface ReplaySource {
 }
 
 interface Pending extends MissedChanges {
-  readonly result: Deferred<boolean>
+  readonly result: PromiseWithResolvers<boolean>
 }
 
 /** After an exclusion, all copies need the same part of the log. Those that ask during one scan share the next. */
@@ -32,7 +31,7 @@ export class ReplayBatcher {
 
   /** Resolves to false if the log's changes do not bring the copy up to date. */
   add(replay: MissedChanges): Promise<boolean> {
-    const result = deferred<boolean>()
+    const result = Promise.withResolvers<boolean>()
     this.#waiting.push({ ...replay, result })
     if (!this.#isRunning) void this.#run()
     return result.promise
@@ -60,7 +59,7 @@ async function replayAll(batch: readonly Pending[], source: ReplaySource): Promi
       replay.result.resolve(false)
       continue
     }
-    active.set(replay.name, (active.get(replay.name) ?? new Set<Pending>()).add(replay))
+    active.getOrInsertComputed(replay.name, () => new Set()).add(replay)
     after = Math.min(after, replay.after)
     upTo = Math.max(upTo, replay.upTo)
   }

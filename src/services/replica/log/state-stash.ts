@@ -2,7 +2,6 @@
 // An application that opens many states would read the log once for each. So a load may stash the other states that it
 // passes, as undecoded bytes, and their own loads then read nothing.
 
-import { deferred } from '../../../base/async.js'
 import type { ReplicaSnapshot } from '../../../log/checkpoint-state.js'
 import type { MemberContext } from '../../../runtime/context.js'
 import type { LoggedEvent } from '../machine.js'
@@ -31,7 +30,7 @@ export class StashPass {
   bytes = 0
   /** Number of the newest checkpoint when the pass began. */
   readonly checkpoint: number | undefined
-  readonly ended = deferred<void>()
+  readonly ended = Promise.withResolvers<void>()
   readonly #bytesMax: number
   readonly #mayBeLoaded: (name: string) => boolean
   /** Null for a state that is not kept. */

@@ -1,5 +1,3 @@
-import type { Deferred } from '../../../base/async.js'
-import { deferred } from '../../../base/async.js'
 import { Fifo } from '../../../runtime/fifo.js'
 import { TURN_STEPS } from '../../../runtime/turn-budget.js'
 import type { Slices } from '../../msgpack/slices.js'
@@ -32,7 +30,7 @@ export class StateReads {
 
   /** Runs the slices after the changes so far, and before later ones. @param expectedMs  about how long they take */
   read<Result>(slices: Slices<Result>, expectedMs: number): Promise<Result> {
-    const result = deferred<Result>()
+    const result = Promise.withResolvers<Result>()
     this.#tasks.push(this.#reading(slices, expectedMs, result))
     if (this.#tasks.size === 1) void this.#advance()
     return result.promise
@@ -43,7 +41,7 @@ export class StateReads {
     while (this.isActive && !this.#isStepping) this.#step()
   }
 
-  *#reading<Result>(slices: Slices<Result>, expectedMs: number, result: Deferred<Result>): Task {
+  *#reading<Result>(slices: Slices<Result>, expectedMs: number, result: PromiseWithResolvers<Result>): Task {
     const pause = this.#pace.pauses.announce(expectedMs)
     yield pause?.announced ?? 1
     try {

@@ -38,8 +38,7 @@ export function checkCopies(opened: readonly OpenedCopy[]): Violation[] {
         what: `cannot restore ${name} from a snapshot: ${fault}`,
       })
     const key = JSON.stringify([group, name, inspection.place])
-    const first = firstAt.get(key) ?? copy
-    firstAt.set(key, first)
+    const first = firstAt.getOrInsertComputed(key, () => copy)
     const haveOtherBytes = copy.bytes !== undefined && first.bytes?.equals(copy.bytes) === false
     const difference = differenceOf(state, first.state) ?? (haveOtherBytes ? 'their snapshots differ' : undefined)
     if (difference === undefined) continue

@@ -18,7 +18,7 @@ export function differenceOf(state: unknown, other: unknown): string | undefined
     if (Object.is(a, b) || (typeof a === 'function' && typeof b === 'function')) continue
     if (!isObject(a) || !isObject(b) || classNameOf(a) !== classNameOf(b)) return describe(pair)
     if (compared.get(a)?.has(b)) continue
-    compared.set(a, (compared.get(a) ?? new Set<object>()).add(b))
+    compared.getOrInsertComputed(a, () => new Set()).add(b)
     if (types.isDate(a) || ArrayBuffer.isView(a) || types.isArrayBuffer(a)) {
       if (!isDeepStrictEqual(a.valueOf(), b.valueOf())) return describe(pair)
       continue

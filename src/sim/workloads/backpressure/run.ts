@@ -1,4 +1,3 @@
-import { deferred } from '../../../base/async.js'
 import { SimCluster } from '../../cluster/cluster.js'
 import type { ClusterOptions } from '../../cluster/options.js'
 import { clusterWorkload } from '../../cluster/workload.js'
@@ -33,7 +32,7 @@ export function backpressureWorkload(options: ClusterOptions = {}): Workload {
 class BackpressureRun {
   readonly #stage: BackpressureStage
   readonly #cluster: SimCluster<Shop>
-  readonly #relief = deferred<void>()
+  readonly #relief = Promise.withResolvers<void>()
   /** The joiners that restore the state only once the readers read. */
   readonly #slowJoiners = new Set<string>()
   /** The members that make calls. */

@@ -136,8 +136,10 @@ function* oneVote(history: ByzantineHistory): Generator<Finding> {
     for (const { proposal, vote: plain, change } of life.frames) {
       const vote = proposal?.vote ?? plain
       const { height, round } = (vote ?? change)!
-      const record = records.get(`${life.name} ${height}`) ?? { digests: new Map<number, string>(), committed: -1 }
-      records.set(`${life.name} ${height}`, record)
+      const record = records.getOrInsertComputed(`${life.name} ${height}`, () => ({
+        digests: new Map<number, string>(),
+        committed: -1,
+      }))
       const { digests, committed } = record
       if (change && committed < round && change.locked <= committed) yield [life, `hid its commit at height ${height}`]
       if (!vote) continue

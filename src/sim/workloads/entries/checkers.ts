@@ -212,8 +212,7 @@ function registerCallsOf(run: Run, { op, call, atMs, returned }: Operation): Reg
 function* watch({ history }: Run): Generator<Finding> {
   const copies = new Map<string, Record<string, number>>()
   for (const entry of history.entries) {
-    const copy = copies.get(entry.process) ?? {}
-    copies.set(entry.process, copy)
+    const copy = copies.getOrInsertComputed(entry.process, () => ({}))
     if (entry.type === 'event') {
       if (copy[entry.key] !== entry.previous) yield found(entry, `has missed a change of ${entry.key}`)
       if (entry.value === undefined) delete copy[entry.key]

@@ -87,7 +87,7 @@ function totalAcrossViews(trace: readonly TraceLine[]): number {
     if (line.event === 'view') lineageOf.set(line.process, line.lineage)
     else if (line.event === 'message' && line.order === 'total') {
       const lineage = lineageOf.get(line.process) ?? ''
-      views.set(lineage, (views.get(lineage) ?? new Set()).add(line.view))
+      views.getOrInsertComputed(lineage, () => new Set()).add(line.view)
     }
   }
   return [...views.values()].filter(ids => ids.size >= 3).length

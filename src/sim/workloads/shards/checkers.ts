@@ -170,8 +170,7 @@ function* departures(history: ShardsHistory): Generator<Finding<Exception>> {
       if (!hasStayed) continue
       if (reason === 'unknown') yield { process, what: `saw ${subject}, although it knows the decision` }
       const key = `${lineage} ${id} ${incarnation}`
-      const other = first.get(key) ?? { reason, process }
-      first.set(key, other)
+      const other = first.getOrInsertComputed(key, () => ({ reason, process }))
       if (other.reason !== reason) yield { process, what: `saw ${subject}, and ${other.process} as ${other.reason}` }
     }
   }

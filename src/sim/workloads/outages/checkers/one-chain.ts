@@ -12,8 +12,7 @@ export function* oneChain(history: OutageHistory): Generator<OutageFinding> {
   for (const install of installs) {
     const { lineage, era, id, tag } = install.view
     const place = `view ${id} of era ${era} of ${lineage}`
-    const first = firsts.get(place) ?? install
-    firsts.set(place, first)
+    const first = firsts.getOrInsertComputed(place, () => install)
     if (first.view.tag !== tag)
       yield {
         process: install.process,
