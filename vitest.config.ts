@@ -103,22 +103,25 @@ const everyStage = {
 }
 
 /**
- * The integrations once more, with the lowest version of each peer dependency. They run from the sources, because no
- * alias reaches the imports of a built module.
+ * The integrations once more, with the lowest version of each peer dependency and of aedes. They run from the sources,
+ * because no alias reaches the imports of a built module.
  */
 const lowestPeers = {
   plugins: [tierPlugin(TAGS_LEFT_OUT)],
   resolve: {
     alias: [
       ...entryPoints(sourceOf),
-      ...Object.keys(packageJson.peerDependencies).map(name => ({ find: name, replacement: `${name}-lowest` })),
+      ...['aedes', ...Object.keys(packageJson.peerDependencies)].map(name => ({
+        find: name,
+        replacement: `${name}-lowest`,
+      })),
     ],
   },
   test: {
     ...everyStage,
     name: 'lowest-peers',
     include: [
-      'test/integrations/{mqemitter,peer-versions}.test.ts',
+      'test/integrations/{mqemitter,mqtt-faults,peer-versions}.test.ts',
       'test/integrations/socket.io/{adapter,edges}.test.ts',
       'test/system/real/postgresql.test.ts',
     ],

@@ -2,6 +2,7 @@ import mqemitter, { type Message, type MQEmitter } from 'mqemitter'
 import { type Channel, type Message as Delivered, type Group, pack, TuttiError, unpack } from 'tutti'
 import { bound } from '../base/async-scope.js'
 import { warnOfForeignGroup } from '../base/foreign-group.js'
+import type { PacketId } from '../services/machines/mqtt/packet.js'
 import { Persistence } from './mqtt/persistence.js'
 import { type ReportFailure, reporter, warnOfFailure } from './reporter.js'
 
@@ -101,7 +102,7 @@ export class MQEmitterTutti extends LocalEmitter {
     const done = isOwn ? this.#take(id) : undefined
     const { catchUp } = this.persistence
     if (catchUp === undefined) this.#callListeners(message, done)
-    else catchUp.onMessage(data.length + OVERHEAD_BYTES, () => this.#callListeners(message, done))
+    else catchUp.onMessage(message as PacketId, data.length + OVERHEAD_BYTES, () => this.#callListeners(message, done))
   }
 
   #callListeners(message: Message, onHandled: Callback | undefined): void {

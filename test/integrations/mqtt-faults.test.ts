@@ -133,7 +133,7 @@ test('a broker that cannot catch up disconnects its persistent sessions, which r
   const [x, y, z] = await cluster('default')
   const deliver = vi.fn()
   groups.x.channel('mqemitter').on('view', () => {
-    for (let i = 0; i < 66; i++) x.persistence.catchUp.onMessage(2 ** 20, deliver)
+    for (let i = 0; i < 66; i++) x.persistence.catchUp.onMessage({}, 2 ** 20, deliver)
   })
   world.pause('x', 5_000)
   await publish(y, numbers(80))

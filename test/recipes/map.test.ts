@@ -27,7 +27,7 @@ describe('a value', { tags: 'slow' }, () => {
     }
     let a = await start('a')
     const inputs = [
-      ...fc.sample(values(undefined, /a/, Symbol()), { seed, numRuns: 150 }),
+      ...(await fc.sample(values(undefined, /a/, Symbol()), { seed, numRuns: 150 })),
       undefined,
       nested(499),
       nested(999),

@@ -273,7 +273,7 @@ test.runIf(hasRelease())(
   async () => {
     const release = await loadRelease(buildRelease())
     const [sim, groups, maps] = [new Simulation(), {}, {}]
-    const samples = fc.sample(values(undefined, TEXT, BINARY), { seed: 1, numRuns: 600 })
+    const samples = await fc.sample(values(undefined, TEXT, BINARY), { seed: 1, numRuns: 600 })
     async function start(name, code = { ReplicatedMap }) {
       groups[name] = await sim.launch(name, 'g', { name, servers: 3, ...LOGGED }, code.openGroup)
       maps[name] = await code.ReplicatedMap.open(groups[name], 'data')

@@ -1,5 +1,5 @@
-import { decode, ExtensionCodec, encode } from '@msgpack/msgpack'
 import * as fc from 'fast-check'
+import { decode, ExtensionCodec, encode } from 'msgpack-of-0.1'
 
 const extensionCodec = new ExtensionCodec()
 const options = { extensionCodec, useBigInt64: true, ignoreUndefined: true }

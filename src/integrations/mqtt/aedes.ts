@@ -14,6 +14,8 @@ export interface Client {
 export interface ConnectedClient extends Client {
   readonly closed: boolean
   readonly conn: Duplex
+  /** By the id of a broker: the number of its last message that the client has had. */
+  readonly duplicates: Readonly<Record<string, number>>
   readonly subscriptions: Readonly<Record<string, Omit<MqttSubscription, 'topic'>>>
   readonly will?: MqttPacket | null
   /** Sends a message, unless the client has had this or a later message of the same broker. */

@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type Replica, TuttiError, type ViewChange } from 'tutti'
 import { NOTHING } from '../../base/async.js'
 import type { BrokerChange, BrokerState } from '../../services/machines/mqtt/broker-state.js'
+import type { PacketId } from '../../services/machines/mqtt/packet.js'
 import type { Broker, ConnectedClient } from './aedes.js'
 
 const HELD_BYTES_MAX = 64 * 2 ** 20
@@ -18,19 +19,25 @@ const HELD_BYTES_MAX = 64 * 2 ** 20
 export class SessionCatchUp {
   readonly #broker: Broker
   readonly #replica: Replica<BrokerState, BrokerChange>
-  readonly #sync: () => Promise<void>
+  readonly #post: (change: BrokerChange) => Promise<void>
   /** By incarnation: the id of the broker at that member, once it has queued a message. */
   readonly #brokerIds = new Map<string, string | undefined>()
   /** For each gap that is being filled: the clients that were connected at its end. */
   readonly #gaps = new Set<readonly ConnectedClient[]>()
+  /** By the id of a broker: the number of its last message that was sent from a queue, until the emitter passes it. */
+  readonly #sentAhead = new Map<string | undefined, number>()
   readonly #held: (() => void)[] = []
   #heldBytes = 0
 
-  /** @param sync  resolves when this broker's copy has all changes so far */
-  constructor(broker: Broker, replica: Replica<BrokerState, BrokerChange>, sync: () => Promise<void>) {
+  /** @param post  sends a change, and resolves when this broker's copy has it */
+  constructor(
+    broker: Broker,
+    replica: Replica<BrokerState, BrokerChange>,
+    post: (change: BrokerChange) => Promise<void>,
+  ) {
     this.#broker = broker
     this.#replica = replica
-    this.#sync = sync
+    this.#post = post
     replica.on('change', (change, { from }) => {
       if (change[0] === 'enqueue') this.#brokerIds.set(from.incarnation, change[2].brokerId)
     })
@@ -45,7 +52,11 @@ export class SessionCatchUp {
   }
 
   /** Calls `deliver` once the clients have been sent what they have missed. */
-  onMessage(bytes: number, deliver: () => void): void {
+  onMessage(message: PacketId, bytes: number, callListeners: () => void): void {
+    const deliver = (): void => {
+      this.#dropIfSentAhead(message)
+      callListeners()
+    }
     if (this.#gaps.size === 0) return deliver()
     if (this.#heldBytes > HELD_BYTES_MAX) {
       this.#disconnect()
@@ -59,15 +70,33 @@ export class SessionCatchUp {
     const clients = Object.values(this.#broker.clients).filter(({ clean }) => !clean)
     if (clients.length === 0) return
     this.#gaps.add(clients)
-    await this.#sync()
+    await this.#post(['barrier'])
     for (const client of clients.filter(({ closed }) => !closed))
       for (const packet of this.#replica.state.sessions.get(client.id)?.outgoing ?? [])
-        if (packet.messageId === undefined && mayHaveMissed(packet.brokerId!))
-          client.deliverQoS({ ...packet, retain: false }, NOTHING)
+        if (packet.messageId === undefined && mayHaveMissed(packet.brokerId!)) this.#sendAhead(client, packet)
     // aedes assigns the message IDs in the next turn. Until then, a duplicate would remove a message from its queue.
     await nextTurn()
     this.#gaps.delete(clients)
     if (this.#gaps.size === 0) this.#release()
+  }
+
+  #sendAhead(client: ConnectedClient, packet: PacketId): void {
+    const { brokerId, brokerCounter = 0 } = packet
+    this.#sentAhead.set(brokerId, Math.max(brokerCounter, this.#sentAhead.get(brokerId) ?? 0))
+    client.deliverQoS({ ...packet, retain: false }, NOTHING)
+  }
+
+  /**
+   * A broker that returns queues a message again for the clients that have acknowledged it meanwhile. aedes does not
+   * send the duplicate now, but would do so at their next CONNECT.
+   */
+  #dropIfSentAhead({ brokerId, brokerCounter = 0 }: PacketId): void {
+    const last = this.#sentAhead.get(brokerId)
+    if (last === undefined) return
+    if (brokerCounter > last) return void this.#sentAhead.delete(brokerId)
+    for (const { id, clean, connecting, duplicates } of Object.values(this.#broker.clients))
+      if (!clean && !connecting && duplicates[brokerId!] >= brokerCounter)
+        void this.#post(['acknowledged', id, { brokerId, brokerCounter }])
   }
 
   /** The clients get their queues when they connect again. */

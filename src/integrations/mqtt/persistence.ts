@@ -78,7 +78,7 @@ export class Persistence {
     this.#replica = await this.#group.replicate<BrokerState, BrokerChange>(MQTT_PREFIX + this.#name, BROKER_MACHINE)
     this.#state = this.#replica.state
     this.#changes = new ChangeQueue(this.#group, this.#replica)
-    this.catchUp = new SessionCatchUp(broker, this.#replica, () => this.#post(['barrier']))
+    this.catchUp = new SessionCatchUp(broker, this.#replica, change => this.#post(change))
     this.#replica.on('replaced', state => {
       this.#state = state
       this.#restoreClients()

@@ -1,4 +1,4 @@
-// Turns ASCII bytes into strings. For a short text, a call of native code takes longer than the decoding itself.
+// Turns bytes into strings. For a short text, a call of native code takes longer than the decoding itself.
 
 import { isAscii } from 'node:buffer'
 import type { TextBuffer } from '../../base/copies.js'
@@ -30,4 +30,18 @@ export function shortAsciiText(bytes: Buffer, start: number, end: number): strin
   if (end - at === 3) return text + String.fromCharCode(bytes[at], bytes[at + 1], bytes[at + 2])
   if (end - at === 2) return text + String.fromCharCode(bytes[at], bytes[at + 1])
   return at < end ? text + String.fromCharCode(bytes[at]) : text
+}
+
+/** The three bytes that UTF-8 would give a surrogate, if it allowed one. */
+const SURROGATE = /(\xed[\xa0-\xbf][\x80-\xbf])/
+
+/** A short string is stored with its lone surrogates, as in WTF-8. Node.js and the library would replace them. */
+export function textWithSurrogates(bytes: Buffer, start: number, end: number): string {
+  const unitOf = (part: string): string =>
+    String.fromCharCode(0xd000 | ((part.charCodeAt(1) & 0x3f) << 6) | (part.charCodeAt(2) & 0x3f))
+  return bytes
+    .toString('latin1', start, end)
+    .split(SURROGATE)
+    .map((part, i) => (i % 2 === 1 ? unitOf(part) : Buffer.from(part, 'latin1').toString()))
+    .join('')
 }

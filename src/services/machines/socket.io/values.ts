@@ -1,6 +1,7 @@
-import { Decoder, Encoder } from '@msgpack/msgpack'
+import { Encoder } from '@msgpack/msgpack'
 import { TuttiError } from '../../../base/errors.js'
 import { unpack } from '../../msgpack/index.js'
+import { ValueReader } from '../../msgpack/reader.js'
 
 /** The limit of `unpack`, which counts the innermost value as a level. */
 const DEPTH_MAX = 1_000
@@ -9,7 +10,6 @@ const isEscaped = (key: string): boolean => key.length >= 9 && /^\0*__proto__$/.
 
 /** Shared, because each encoder allocates a buffer of its own. */
 const encoder = new Encoder({ ignoreUndefined: true, maxDepth: 2 * DEPTH_MAX })
-const decoder = new Decoder()
 
 export const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null
@@ -27,7 +27,12 @@ export function encodeValue(value: unknown): Uint8Array {
 /** @throws unless the bytes are exactly one value */
 export const decodeValue = (bytes: Uint8Array): unknown => revived(unpack(bufferOf(bytes)))
 
-export const decodeValues = (bytes: Uint8Array): unknown[] => [...decoder.decodeMulti(bufferOf(bytes))].map(revived)
+export function decodeValues(bytes: Uint8Array): unknown[] {
+  const reader = new ValueReader(bytes, 'buffer')
+  const values: unknown[] = []
+  while (reader.offset < bytes.length) values.push(revived(reader.read()))
+  return values
+}
 
 /** The decoder returns binary data in the class of its input. */
 const bufferOf = (bytes: Uint8Array): Buffer =>
