@@ -2,7 +2,8 @@ import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import ts from '../typescript.js'
+import { type Declaration, getCombinedModifierFlags } from 'typescript/ast'
+import { API, ModifierFlags, ModuleKind, type NodeHandle, SymbolFlags, type Type } from 'typescript/sync'
 
 /** Names by the place where users meet them: `tutti/map: import`, `tutti: Group`, `command line: tutti bench`. */
 export type Names = Record<string, string[]>
@@ -43,32 +44,38 @@ async function exportedNames(root: string, entries: readonly string[]): Promise<
 
 /** @param entries  the declaration file of each entry point */
 function declaredNames(root: string, entries: ReadonlyMap<string, string>): Names {
-  const program = ts.createProgram([...entries.values()], {
-    module: ts.ModuleKind.NodeNext,
+  using api = new API({ cwd: root })
+  const program = api.createProgram([...entries.values()], {
+    module: ModuleKind.NodeNext,
     strict: true,
     types: ['node'],
   })
-  const checker = program.getTypeChecker()
-  const isPublic = (declaration: ts.Declaration) =>
-    declaration.getSourceFile().fileName.startsWith(join(root, 'dist')) &&
-    !(ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier)
-  const membersOf = (type: ts.Type) =>
+  const { checker } = program.getProject()
+  const isPublic = (handle: NodeHandle<Declaration>) => {
+    const declaration = handle.resolve()!
+    return (
+      declaration.getSourceFile().fileName.startsWith(join(root, 'dist')) &&
+      !(getCombinedModifierFlags(declaration) & ModifierFlags.NonPublicAccessibilityModifier)
+    )
+  }
+  const membersOf = (type: Type) =>
     checker
       .getPropertiesOfType(type)
-      .filter(({ declarations }) => declarations?.some(isPublic))
+      .filter(({ declarations }) => declarations.some(isPublic))
       .map(({ name }) => name.replace(/^__@(\w+)@\d+$/, 'Symbol.$1'))
       .filter(name => !/^[#_]/.test(name))
 
   const names: Names = {}
   for (const [entry, file] of entries) {
-    const exported = checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)!)!)
+    const exported = checker.getExportsOfModule(checker.getSymbolOfSourceFile(file)!)
     names[`${entry}: declarations`] = exported.map(({ name }) => name)
     for (const alias of exported) {
-      const symbol = alias.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(alias) : alias
-      if (!(symbol.flags & ts.SymbolFlags.Type) || UNSTABLE.has(alias.name)) continue
+      const symbol = alias.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(alias) : alias
+      if (!(symbol.flags & SymbolFlags.Type) || UNSTABLE.has(alias.name)) continue
       const type = checker.getDeclaredTypeOfSymbol(symbol)
-      const literals = type.isUnion() ? type.types.flatMap(each => (each.isStringLiteral() ? each.value : [])) : []
-      const statics = symbol.flags & ts.SymbolFlags.Class ? membersOf(checker.getTypeOfSymbol(symbol)) : []
+      const variants = type.isUnionType() ? type.getTypes() : []
+      const literals = variants.flatMap(each => (each.isStringLiteralType() ? each.value : []))
+      const statics = symbol.flags & SymbolFlags.Class ? membersOf(checker.getTypeOfSymbol(symbol)) : []
       names[`${entry}: ${alias.name}`] = [...membersOf(type), ...literals, ...statics.map(name => `static ${name}`)]
     }
   }

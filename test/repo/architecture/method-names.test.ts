@@ -1,18 +1,21 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
-import ts from '../../typescript.js'
+import * as ts from 'typescript/ast'
+import { API } from 'typescript/sync'
+import { afterAll, describe, expect, test } from 'vitest'
 
 /** The rules for the names of methods, which CONTRIBUTING.md explains. */
 
 const src = join(import.meta.dirname, '../../../src')
-const parse = (text: string) => ts.createSourceFile('file.ts', text, ts.ScriptTarget.Latest, true)
+const api = new API()
+afterAll(() => api.close())
+const parse = (text: string) => api.createSourceFile('file.ts', text).sourceFile
 
 const nodesOf = (node: ts.Node): ts.Node[] => {
-  const nodes = []
+  const nodes: ts.Node[] = []
   const visit = (each: ts.Node) => {
     nodes.push(each)
-    ts.forEachChild(each, visit)
+    each.forEachChild(visit)
   }
   visit(node)
   return nodes
@@ -23,12 +26,12 @@ const methodsOf = (owner: ts.ClassLikeDeclaration) =>
   owner.members.flatMap(member => {
     const method = ts.isPropertyDeclaration(member) ? member.initializer : member
     const isMethod =
-      method && (ts.isMethodDeclaration(method) || ts.isGetAccessor(method) || ts.isArrowFunction(method))
-    return isMethod ? { name: member.name!.getText(), owner, method } : []
+      method && (ts.isMethodDeclaration(method) || ts.isGetAccessorDeclaration(method) || ts.isArrowFunction(method))
+    return isMethod ? { name: ts.getNameOfDeclaration(member)!.getText(), owner, method } : []
   })
 type Method = ReturnType<typeof methodsOf>[number]
 
-const methodsIn = (text: string) => nodesOf(parse(text)).filter(ts.isClassLike).flatMap(methodsOf)
+const methodsIn = (text: string) => nodesOf(parse(text)).filter(ts.isClassLikeDeclaration).flatMap(methodsOf)
 const labelOf = ({ owner, name }: Method) => `${owner.name?.text}.${name}`
 const methods = readdirSync(src, { recursive: true, encoding: 'utf8' })
   .filter(path => path.endsWith('.ts') && !path.includes('generated'))

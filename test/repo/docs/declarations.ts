@@ -1,8 +1,9 @@
-import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import * as ts from 'typescript/ast'
+import { API, ModuleKind, type Program, type Symbol as TypeSymbol } from 'typescript/sync'
+import { afterAll } from 'vitest'
 import packageJson from '../../../package.json' with { type: 'json' }
-import ts from '../../typescript.js'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 
@@ -18,12 +19,13 @@ export const ENTRY_POINTS: ReadonlyMap<string, string> = new Map(
 /** A declaration, with the file that has it. */
 type Found = { readonly node: ts.Statement; readonly path: string }
 
+const api = new API({ cwd: root })
+afterAll(() => api.close())
+
 const files = new Map<string, ts.SourceFile>()
 
 function parse(path: string): ts.SourceFile {
-  const file = files.get(path) ?? ts.createSourceFile(path, readFileSync(path, 'utf8'), ts.ScriptTarget.ESNext, true)
-  files.set(path, file)
-  return file
+  return files.getOrInsertComputed(path, () => api.createSourceFileFromFile(path).sourceFile)
 }
 
 /** The names that an entry point exports. */
@@ -40,26 +42,28 @@ export function membersOf(path: string, name: string): string[] {
   const found = find(path, name)
   if (found === undefined || !(ts.isClassDeclaration(found.node) || ts.isInterfaceDeclaration(found.node))) return []
   const { members, heritageClauses = [] } = found.node
-  const bases = heritageClauses.flatMap(({ types }) => types.map(({ expression }) => expression))
+  const bases = heritageClauses.flatMap(({ types }) =>
+    types.map(type => (ts.isTypeReferenceNode(type) ? type.typeName : type.expression)),
+  )
   const own = (members as ts.NodeArray<ts.ClassElement | ts.TypeElement>).filter(isPublic)
   return [
-    ...own.flatMap(({ name }) => (name !== undefined && ts.isIdentifier(name) ? name.text : [])),
+    ...own.map(ts.getNameOfDeclaration).flatMap(name => (name !== undefined && ts.isIdentifier(name) ? name.text : [])),
     ...bases.flatMap(base => (ts.isIdentifier(base) ? membersOf(found.path, base.text) : [])),
   ]
 }
 
 const declarationsOf = (entry: string): string =>
   ENTRY_POINTS.get(entry)!.replace(root, `${root}dist/`).replace(/ts$/, 'd.ts')
-let published: ts.Program | undefined
+let published: Program | undefined
 
 /** By the name of each type of options that an entry point exports: its fields, as users' compilers see them. */
 export function optionsOf(entry: string): Map<string, string[]> {
-  const settings = { module: ts.ModuleKind.NodeNext, types: [] }
-  published ??= ts.createProgram([...ENTRY_POINTS.keys()].map(declarationsOf), settings)
-  const checker = published.getTypeChecker()
-  const module = checker.getSymbolAtLocation(published.getSourceFile(declarationsOf(entry))!)!
+  const settings = { module: ModuleKind.NodeNext, types: [] }
+  published ??= api.createProgram([...ENTRY_POINTS.keys()].map(declarationsOf), settings)
+  const { checker } = published.getProject()
+  const module = checker.getSymbolOfSourceFile(declarationsOf(entry))!
   const types = checker.getExportsOfModule(module).filter(({ name }) => name.endsWith('Options'))
-  const fieldsOf = (type: ts.Symbol) => checker.getDeclaredTypeOfSymbol(type).getProperties()
+  const fieldsOf = (type: TypeSymbol) => checker.getDeclaredTypeOfSymbol(type).getProperties()
   return new Map(types.map(type => [type.name, fieldsOf(type).map(({ name }) => name)]))
 }
 
@@ -89,7 +93,7 @@ function namesOf(node: ts.Statement): string[] {
 }
 
 const has = (node: ts.Node, ...kinds: ts.SyntaxKind[]) =>
-  ts.canHaveModifiers(node) && ts.getModifiers(node)?.some(({ kind }) => kinds.includes(kind)) === true
+  node.getModifiers()?.some(({ kind }) => kinds.includes(kind)) === true
 
 const isExported = (node: ts.Node) => has(node, ts.SyntaxKind.ExportKeyword)
 

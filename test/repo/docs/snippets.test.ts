@@ -1,8 +1,8 @@
 import { format } from 'node:util'
 import type * as tutti from 'tutti'
 import { Simulation } from 'tutti/sim'
-import { expect, test } from 'vitest'
-import ts from '../../typescript.js'
+import { API, ModuleKind, ScriptTarget } from 'typescript/sync'
+import { afterAll, expect, test } from 'vitest'
 import { allowWarnings } from '../../warnings/warnings.js'
 import { filesIn, textOf } from './files.js'
 import { outputsIn, shows } from './outputs.js'
@@ -23,12 +23,15 @@ const snippets = pages.flatMap(path => {
   )
 })
 
+const api = new API()
+afterAll(() => api.close())
+
 const AsyncFunction = (async () => {}).constructor
 
 /** Turns a module into a function of its free names. It imports `join` from these too, so it opens no socket. */
 async function compile(code: string) {
-  const compilerOptions = { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022 }
-  const { outputText } = ts.transpileModule(`${code}\nexport {}`, { compilerOptions })
+  const compilerOptions = { module: ModuleKind.CommonJS, target: ScriptTarget.ES2022 }
+  const { outputText } = api.transpileModule(`${code}\nexport {}`, { compilerOptions })
   const modules = new Map<string, object>()
   for (const [, name] of outputText.matchAll(/require\("(.+?)"\)/g)) modules.set(name, await import(name))
   return (names: Record<string, unknown>): Promise<void> => {

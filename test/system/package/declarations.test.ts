@@ -1,9 +1,9 @@
 // @module-tag slow
 
 import { join } from 'node:path'
+import { API, formatDiagnostics, ModuleKind } from 'typescript/sync'
 import { expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
-import ts from '../../typescript.js'
 
 const root = join(import.meta.dirname, '../../..')
 
@@ -12,19 +12,17 @@ test('the published declarations compile without skipLibCheck', () => {
   const entries = Object.values(manifest.exports).flatMap(entry =>
     typeof entry === 'string' ? [] : join(root, entry.types),
   )
-  const program = ts.createProgram([...entries, join(import.meta.dirname, 'public-types.ts')], {
-    module: ts.ModuleKind.NodeNext,
+  using api = new API({ cwd: root })
+  const program = api.createProgram([...entries, join(import.meta.dirname, 'public-types.ts')], {
+    module: ModuleKind.NodeNext,
     lib: ['lib.es2023.d.ts', 'lib.esnext.disposable.d.ts'],
     types: ['node'],
     strict: true,
     exactOptionalPropertyTypes: true,
   })
-  const own = program.getSourceFiles().filter(({ fileName }) => !fileName.includes('/node_modules/'))
-  const diagnostics = own.flatMap(file => [
-    ...program.getSyntacticDiagnostics(file),
-    ...program.getSemanticDiagnostics(file),
-  ])
+  const own = program.getSourceFileNames().filter(file => !file.includes('/node_modules/'))
+  const diagnostics = [...program.getSyntacticDiagnostics(own), ...program.getSemanticDiagnostics(own)]
   expect(own.length).toBeGreaterThan(entries.length)
-  expect(ts.formatDiagnostics(diagnostics, ts.createCompilerHost({}))).toBe('')
-  expect(own.filter(({ text }) => text.includes('@internal')).map(({ fileName }) => fileName)).toEqual([])
+  expect(formatDiagnostics(diagnostics, program)).toBe('')
+  expect(own.filter(file => program.getSourceFile(file)!.text.includes('@internal'))).toEqual([])
 })

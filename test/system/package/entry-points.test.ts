@@ -2,10 +2,10 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { API, ModuleKind } from 'typescript/sync'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
 import { freePort } from '../../ports.js'
-import ts from '../../typescript.js'
 
 const root = join(import.meta.dirname, '../../..')
 const entries = Object.entries(manifest.exports).flatMap(([path, entry]) =>
@@ -21,11 +21,21 @@ afterEach(() => rmSync(project, { recursive: true }))
 test('a project with "module": "commonjs" finds the types of every entry point', () => {
   mkdirSync(join(project, 'node_modules'))
   symlinkSync(root, join(project, 'node_modules/tutti'), 'junction')
-  const options = { moduleResolution: ts.ModuleResolutionKind.Node10 }
+  using api = new API({ cwd: project })
+  const resolver = api.createModuleResolver({ module: ModuleKind.CommonJS })
   for (const { name, types } of entries) {
-    const { resolvedModule } = ts.resolveModuleName(name, join(project, 'main.ts'), options, ts.sys)
-    expect(resolvedModule?.resolvedFileName, `typesVersions for ${name}`).toBe(types)
+    const { resolvedModule } = resolver.resolveModuleName(name, project, ModuleKind.CommonJS)
+    expect(resolvedModule?.resolvedFileName, name).toBe(types)
   }
+})
+
+// Before TypeScript 6, "module": "commonjs" ignores `exports`.
+test('`types` and `typesVersions` name the same declarations as `exports`', () => {
+  const subpaths = Object.entries(manifest.typesVersions['*']).map(([path, files]) => [`tutti/${path}`, files] as const)
+  const mapped = [['tutti', [manifest.types]] as const, ...subpaths].flatMap(([name, files]) =>
+    files.map(file => ({ name, types: join(root, file) })),
+  )
+  expect(new Set(mapped)).toEqual(new Set(entries))
 })
 
 const [, banner] = /--banner:js="(.*)"/.exec(readFileSync(join(root, 'docs/operations/platforms.md'), 'utf8'))!
