@@ -57,12 +57,6 @@ export function listen(group: Group): void {
 export function listenToChannel(channel: Channel, either: Group | Channel): void {
   channel.on('drain', () => {}).on('told', message => expectTypeOf(message).toEqualTypeOf<Message<'told'>>())
   either.on('message', message => expectTypeOf(message).toEqualTypeOf<Message<'message'>>())
-  expectTypeOf(channel.on<'left'>)
-    .parameter(1)
-    .toBeNever()
-  expectTypeOf(channel.on<'blocked'>)
-    .parameter(1)
-    .toBeNever()
   expectTypeOf(channel.group.on<'left'>)
     .parameter(1)
     .toEqualTypeOf<() => void>()

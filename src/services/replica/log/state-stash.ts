@@ -30,6 +30,7 @@ export class StashPass {
   bytes = 0
   /** Number of the newest checkpoint when the pass began. */
   readonly checkpoint: number | undefined
+  /** @internal Users' compilers may lack its type. */
   readonly ended = Promise.withResolvers<void>()
   readonly #bytesMax: number
   readonly #mayBeLoaded: (name: string) => boolean
