@@ -10,12 +10,12 @@ interface ExactInteger {
 
 /** In a copy, an exact integer passes through JSON as an object with this key, so that no number becomes one. */
 const MARK = randomUUID()
-/** Every integer with fewer digits is below 2^53. */
-const LONG_DIGITS = /\d{16}/
+/** Digits that are no fraction, and may be 2^53 or more. A reviver is too slow for every float and timestamp. */
+const LARGE_DIGITS = /(?<![\d.])(?:9\d{15}|\d{17})/
 const LONG_INTEGER = /^-?\d{16,}$/
 
 /** A quick test: if it is false, `JSON.parse` and `parseJson` return the same. */
-export const mayHaveLargeInteger = (json: string): boolean => LONG_DIGITS.test(json)
+export const mayHaveLargeInteger = (json: string): boolean => LARGE_DIGITS.test(json)
 
 /** Whether the digits of a large integer are known to stand for a number. */
 export type IsNumber = (digits: string) => boolean
