@@ -1,5 +1,7 @@
 import { execFile } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
+import { mkdtempDisposableSync, readdirSync, readFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, test } from 'vitest'
 import { testsOf } from '../../../scripts/affected-tests.mjs'
@@ -14,9 +16,12 @@ test.each([
   ['', []],
   ['1', ['slow passed']],
 ])('with FULL=%s, higher tiers neither run nor count as skipped', { tags: 'slow' }, async (FULL, expected) => {
-  const args = ['node_modules/vitest/vitest.mjs', 'run', import.meta.filename, '-t', '^a sample', '--reporter=json']
-  const { stdout } = await promisify(execFile)(process.execPath, args, { env: { ...process.env, FULL, SOAK: '' } })
-  const [{ assertionResults }] = JSON.parse(stdout).testResults
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'tutti-'))
+  const report = join(folder.path, 'report.json')
+  const flags = ['-t', '^a sample', '--reporter=json', `--outputFile=${report}`]
+  const args = ['node_modules/vitest/vitest.mjs', 'run', import.meta.filename, ...flags]
+  await promisify(execFile)(process.execPath, args, { env: { ...process.env, FULL, SOAK: '' } })
+  const [{ assertionResults }] = JSON.parse(readFileSync(report, 'utf8')).testResults
   const samples = assertionResults.filter(({ ancestorTitles }) => ancestorTitles[0] === 'a sample')
   expect(samples.map(({ title, status }) => `${title} ${status}`)).toEqual(expected)
 })
