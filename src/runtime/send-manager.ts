@@ -279,7 +279,6 @@ export class SendManager {
   }
 
   #inFlightOf(to: string): InFlight {
-    const inFlight = this.#inFlight.getOrInsertComputed(to, () => new InFlight())
-    return inFlight
+    return this.#inFlight.getOrInsertComputed(to, () => new InFlight())
   }
 }

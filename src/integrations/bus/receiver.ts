@@ -76,8 +76,7 @@ export class Receiver {
   #hasLeft = false
 
   static of(channel: Channel): Receiver {
-    const receiver = Receiver.#all.getOrInsertComputed(channel, () => new Receiver(channel))
-    return receiver
+    return Receiver.#all.getOrInsertComputed(channel, () => new Receiver(channel))
   }
 
   private constructor(channel: Channel) {

@@ -93,6 +93,7 @@ export class TopicSubscription implements Subscription, Reader {
   #askedAt = 0
   #isIterated = false
   #isFull = false
+  #subject: string | undefined
   /** When it became full or was last read, whichever is later. */
   #stuckSinceMs = 0
   #intake: Intake = 'open'
@@ -132,7 +133,9 @@ export class TopicSubscription implements Subscription, Reader {
   }
 
   get subject(): string {
-    return `the subscription ${inspect(this.pattern)}`
+    // Each call of `stats()` asks every subscription that is behind.
+    this.#subject ??= `the subscription ${inspect(this.pattern)}`
+    return this.#subject
   }
 
   /** False for a reader that has chosen to lose messages, and for single calls of `next`, which no other may follow. */

@@ -16,8 +16,7 @@ const sharedSamples = new Map<Group, Sample>()
 /** A registry or a meter asks each metric by itself, but all of them in one go. So these calls share a sample. */
 function sharedSampleOf(group: Group): Sample {
   if (sharedSamples.size === 0) queueMicrotask(() => sharedSamples.clear())
-  const sample = sharedSamples.getOrInsertComputed(group, () => sampleOf(group))
-  return sample
+  return sharedSamples.getOrInsertComputed(group, () => sampleOf(group))
 }
 
 /** A metric that can be read from any group, with one value for each set of labels. */

@@ -21,8 +21,7 @@ const pending = new Map<string, Promise<string[]>>()
 
 /** Asks the system's resolver. @throws TuttiError that names the host */
 export function addressesOf(name: string): Promise<string[]> {
-  const addresses = pending.getOrInsertComputed(name, () => lookUp(name).finally(() => pending.delete(name)))
-  return addresses
+  return pending.getOrInsertComputed(name, () => lookUp(name).finally(() => pending.delete(name)))
 }
 
 async function lookUp(name: string): Promise<string[]> {

@@ -187,8 +187,7 @@ export class ResponderDirectory {
   #findRoute(routes: BusRoutes, topic: string): RequestRoute {
     const listings = routes.patterns.match(topic)
     const key = listings.map(({ callee, address }) => `${callee.member.incarnation}:${address}`).join()
-    const route = routes.byListings.getOrInsertComputed(key, () => new RequestRoute(listings))
-    return route
+    return routes.byListings.getOrInsertComputed(key, () => new RequestRoute(listings))
   }
 
   readonly #onAnnouncersChanged = (): void => {

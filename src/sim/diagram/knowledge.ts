@@ -111,8 +111,7 @@ export class MemberKnowledge {
   }
 
   #of(view: string): ViewHoldings {
-    const holdings = this.#holdings.getOrInsertComputed(view, () => new ViewHoldings())
-    return holdings
+    return this.#holdings.getOrInsertComputed(view, () => new ViewHoldings())
   }
 }
 
