@@ -61,7 +61,7 @@ async function startTier(FULL) {
   const env = { FULL, SOAK: '' }
   Object.assign(process.env, env, { npm_lifecycle_event: 'test', MUTANT: '1' })
   const options = { env, watch: false, cache: false, bail: 1, maxWorkers: 1, reporters: [{}] }
-  const vitest = await createVitest('test', options)
+  const vitest = await createVitest(options)
   await vitest.standalone()
   return vitest
 }
