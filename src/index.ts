@@ -18,6 +18,7 @@ import { type MovingNetworkOptions, openMovingNetwork } from './node/network/mov
 import { exitOnFailure } from './node/process/exit-on-failure.js'
 import { checkSignals, leaveOn } from './node/process/leave-on.js'
 import { NodeClock } from './node/process/node-clock.js'
+import { NodeHost } from './node/process/node-host.js'
 import { NodeMemory } from './node/process/node-memory.js'
 import { NodeRandom } from './node/process/node-random.js'
 import type { JoinOptions } from './runtime/join-options.js'
@@ -61,7 +62,7 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
   const memory = new NodeMemory()
   return openChecked(
     checked,
-    { network, clock, random, log, signatures, cipher, memory },
+    { network, clock, random, log, signatures, cipher, memory, host: new NodeHost() },
     group => {
       leaveOn(signals, group)
       if (checked.exitOnFailure) exitOnFailure(group.internals.failed)

@@ -47,6 +47,14 @@ export interface Ancestor {
   readonly viewId: number
 }
 
+/** How far a history goes. Of two histories without logs, the later one has all that the earlier one has confirmed. */
+export interface Confirmed {
+  /** The fencing token at the beginning of its last view that could confirm messages. */
+  readonly token: number
+  /** Index of its last message in that view. */
+  readonly index: number
+}
+
 /** The rules that the founder sets for all views of its group. */
 export interface GroupRules {
   /** Shortest silence after which a member is suspected, in milliseconds. */
@@ -87,6 +95,10 @@ export interface AgreedView extends View, GroupRules, Seating {
   readonly features: number
   /** A view with fewer voters grants no lease and confirms no write. */
   readonly quorumMin: number
+  /** A member has passed `quorumMin` itself, and so accepts that any quorum begins a lineage. */
+  readonly isQuorumMinStated?: true | undefined
+  /** While the holders of the application's state cannot confirm messages: how far that state goes. */
+  readonly confirmed?: Confirmed | undefined
   /** Members from this rank on are followers (topology.ts). Undefined: there is no limit. */
   readonly votersMax?: number | undefined
   /** The number of voters that the deployment has. Undefined if no member states it. */

@@ -27,6 +27,8 @@ export interface StateEvent {
   readonly index: number
   /** Whether this member was not in the previous view. */
   readonly isFirst: boolean
+  /** A joiner has brought a later state, which replaces the one that this member has or is receiving. */
+  readonly isReplaced?: boolean
   /** Present in a Byzantine group, where no single member provides the state. */
   readonly checkpoint?: CheckpointTask
 }

@@ -18,6 +18,26 @@ export interface Ports {
   readonly cipher?: CipherPort
   /** Without it, this member has no memory quota of its own. */
   readonly memory?: MemoryPort
+  /** Without it, this member knows only the processes on its host that answer. */
+  readonly host?: HostPort | undefined
+}
+
+/** A member in the register of its host. */
+export interface Resident {
+  /** The UDP port of its endpoint. */
+  readonly port: number
+  readonly pid: number
+}
+
+/** The register of the members on this host that hold data. It lists a member even while its process is stopped. */
+export interface HostPort {
+  /**
+   * Lists this member under these keys, in place of those of the last call. An entry ends with its process.
+   * @param keys  hexadecimal texts
+   */
+  register(keys: readonly string[], port: number, onError: (error: Error) => void): void
+  /** The members that are listed under any of these keys. */
+  residents(keys: readonly string[]): Resident[]
 }
 
 /**

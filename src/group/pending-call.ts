@@ -2,11 +2,13 @@ import { clause, listed } from '../base/prose.js'
 import type { Blocker } from '../protocol/engine/engine.js'
 import type { MemberEngine } from '../protocol/engine/member-engine.js'
 import type { MemberContext } from '../runtime/context.js'
+import type { Neighbours } from '../runtime/neighbours.js'
 import type { CheckedOptions } from '../runtime/options.js'
 import type { SendManager } from '../runtime/send-manager.js'
 import type { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer } from '../runtime/transfer.js'
 import type { Pending, Waiting } from '../runtime/wait-monitor.js'
+import { awaitsFounders, hasFounders } from '../wire/founders.js'
 import { mayConfirm } from '../wire/minority.js'
 import { outdatedGroup } from '../wire/release.js'
 import { holdsSeat } from '../wire/seats.js'
@@ -18,12 +20,16 @@ import { networkAdvice, portsFrom } from './network-advice.js'
 const ifRunning = (context: MemberContext): string =>
   `If the other members are already running, ${networkAdvice(context)}`
 
-/** Returns the application's call that is waiting now, or null. An excluded member counts as waiting in `join`. */
+/**
+ * Returns the application's call that is waiting now, or null. An excluded member counts as waiting in `join`.
+ * @param neighbours  if `join` and safe sends wait for them
+ */
 export function pendingCall(
   context: MemberContext,
   sends: SendManager,
   services: ServiceRegistry,
   transfer: Transfer,
+  neighbours: Neighbours | undefined,
 ): Pending | null {
   const { phase, hasJoined } = context.lifecycle
   if (phase === 'closed') return null
@@ -31,6 +37,7 @@ export function pendingCall(
   return (
     blocked(call, context, transfer) ??
     tooFewVoters(call, context) ??
+    absentNeighbours(call, neighbours) ??
     services.pending ??
     heldTell(context, sends) ??
     unanswered(call, context, sends)
@@ -38,8 +45,12 @@ export function pendingCall(
 }
 
 /** The number of members for which `join` waits. A Byzantine group may have become smaller than the options say. */
-export const expectedBy = ({ expect, byzantine }: CheckedOptions, view: AgreedView): number =>
+const expectedBy = ({ expect, byzantine }: CheckedOptions, view: AgreedView): number =>
   byzantine === undefined ? expect : Math.min(expect, view.members.length)
+
+/** Whether `join` must wait for more members than this view has. */
+export const lacksMembers = (options: CheckedOptions, view: AgreedView): boolean =>
+  headcount(view) < expectedBy(options, view) || awaitsFounders(view)
 
 /**
  * A member with another secret looks like one that is down or behind a firewall, and `reform` would then split the
@@ -74,10 +85,33 @@ const DAMAGED =
 export const blamingDamage = (pending: Pending | null): Pending | null =>
   pending?.call === 'join' ? { ...pending, reason: 'log', remedy: DAMAGED } : pending
 
+const absentNeighbours = (call: Waiting['call'], neighbours: Neighbours | undefined): Pending | null =>
+  neighbours?.remedy === undefined ? null : { call, reason: 'state', members: [], remedy: neighbours.remedy }
+
+/** Names only remedies that work: a group without a past cannot be re-formed. */
+function tooFewFounders(call: Waiting['call'], view: AgreedView, context: MemberContext): Pending {
+  const { servers } = view
+  if (hasFounders(view)) {
+    const remedy =
+      'all servers are present, and are comparing their data. If this lasts, check whether one of them hangs'
+    return { call, reason: 'members', members: [], remedy }
+  }
+  const hasPast = view.ancestors !== undefined || context.engine.crashTolerant!.standing.history !== null
+  const instead = hasPast
+    ? 'If they are gone for good, run `tutti reform`, or call reform() at a member that is still running'
+    : `To begin with fewer, lower \`servers\`, or pass quorumMin: ${(servers! >> 1) + 1} to accept that risk`
+  const remedy =
+    `only ${headcount(view)} of ${servers} \`servers\` are present. Without logs, a group that starts or has lost its ` +
+    `majority needs all of them, because a missing one may have newer data. Start or reconnect the other servers. ` +
+    `${instead}. ${ifRunning(context)}`
+  return { call, reason: 'members', members: [], remedy }
+}
+
 /** Writes, locks and leaders wait while the view is smaller than `quorumMin`, or provisional. So may safe sends. */
 function tooFewVoters(call: Waiting['call'], context: MemberContext): Pending | null {
   const { options, engine } = context
   if (call !== 'send' || engine.view === null) return null
+  if (awaitsFounders(engine.view)) return tooFewFounders(call, engine.view, context)
   if (!mayConfirm(engine.view)) {
     const remedy =
       `this member's group has only ${headcount(engine.view)} of ${engine.view.servers} \`servers\`, so it has no ` +
@@ -105,7 +139,7 @@ function blocked(call: Waiting['call'], context: MemberContext, transfer: Transf
   const expect = engine.view ? expectedBy(options, engine.view) : options.expect
   const engineBlocker = driver.blocker
   if (engineBlocker?.remedy !== undefined) return { call, ...engineBlocker, remedy: engineBlocker.remedy }
-  const lacksMembers = phase === 'joining' && (!engine.view || headcount(engine.view) < expect)
+  const awaitsMembers = phase === 'joining' && (!engine.view || lacksMembers(options, engine.view))
   const { provider, receivedBytes } = transfer
   if (engineBlocker === null && provider !== undefined && phase !== 'leaving') {
     const remedy = `${provider.name} is sending the group's state, ${Math.round(receivedBytes / 1e6)} MB so far`
@@ -113,7 +147,7 @@ function blocked(call: Waiting['call'], context: MemberContext, transfer: Transf
   }
   const seatless = engineBlocker === null && phase === 'joining' ? withoutSeat(context) : null
   if (seatless !== null) return seatless
-  const blocker = engineBlocker ?? (lacksMembers ? { reason: 'members' as const, members: [] } : null)
+  const blocker = engineBlocker ?? (awaitsMembers ? { reason: 'members' as const, members: [] } : null)
   if (blocker?.reason === 'window' && blocker.members.every(name => isReceiving(name, engine))) {
     const receivers = clause(blocker.members, 'is', 'are')
     const remedy =
@@ -122,6 +156,8 @@ function blocked(call: Waiting['call'], context: MemberContext, transfer: Transf
     return { call, ...blocker, remedy }
   }
   if (blocker === null) return null
+  if (blocker.reason === 'members' && engine.view && awaitsFounders(engine.view))
+    return tooFewFounders(call, engine.view, context)
   if (blocker.reason === 'search' && (options.witness || !options.voter)) {
     const who = options.witness ? 'a witness' : 'a client (voter: false)'
     const mayServe = options.witness && options.log !== undefined && options.servers !== undefined

@@ -1,24 +1,14 @@
 import type { MemberContext } from '../runtime/context.js'
-import { builtInMachine } from '../services/replica/built-in.js'
 import type { AgreedView } from '../wire/view-codec.js'
 
 /** How long the extra member of a rolling deployment may run before an old one leaves. */
 const SURGE_MS = 60_000
 
-const NO_SIZE =
-  'this group uses locks or maps on several hosts, but does not know how many servers it has. ' +
-  'Servers that restart behind a partition can then grant the same lock twice, and commit writes that are later ' +
-  'discarded. Pass `servers` (--servers) at every server, or quorumMin: 1 to accept this risk'
-
-/**
- * Warns if the group's stated size does not protect its locks and writes, because none is stated or the group has
- * outgrown it. Each warning is given once.
- */
+/** Warns once if the group has outgrown its stated size, which then no longer protects its locks and writes. */
 export class SizeWarnings {
   readonly #context: MemberContext
-  readonly #warned = new Set<string>()
+  #hasWarned = false
   #view: AgreedView | undefined
-  #usesLocksOrMaps = false
   /** Identifies the current period in which the group has had too many voters, and none of them has left. */
   #excess: object | undefined
 
@@ -26,42 +16,20 @@ export class SizeWarnings {
     this.#context = context
   }
 
-  /** The application opens a replicated state. */
-  onStateOpened(name: string): void {
-    this.#usesLocksOrMaps ||= typeof name === 'string' && builtInMachine(name) !== undefined
-    this.#checkStated()
-  }
-
   onView(view: AgreedView): void {
     const staying = new Set(view.members.map(({ incarnation }) => incarnation))
     const hasVoterLeft = this.#view?.members.some(({ voter, incarnation }) => voter && !staying.has(incarnation))
     this.#view = view
-    this.#checkStated()
     const isOutgrown = outgrown(view) !== undefined
     if (hasVoterLeft || !isOutgrown) this.#excess = undefined
     if (!isOutgrown || this.#excess !== undefined) return
     const excess = {}
     this.#excess = excess
     this.#context.driver.after(SURGE_MS, () => {
-      if (this.#excess === excess) this.#warn('TUTTI_OUTGROWN', outgrown(this.#view!)!)
+      if (this.#excess !== excess || this.#hasWarned) return
+      this.#hasWarned = true
+      this.#context.reporter.warn('TUTTI_OUTGROWN', outgrown(this.#view!)!)
     })
-  }
-
-  #checkStated(): void {
-    const view = this.#view
-    const { quorumMin, expect, voter } = this.#context.options
-    if (view === undefined || !this.#usesLocksOrMaps || !voter) return
-    // A group that continues on both sides of a partition has made its choice.
-    if (quorumMin !== undefined || expect > 1 || view.quorumMin > 1 || view.servers !== undefined || view.continues)
-      return
-    const hosts = view.members.filter(({ role }) => role !== 'non-voter').map(({ endpoint }) => endpoint.address)
-    if (new Set(hosts).size > 1) this.#warn('TUTTI_NO_SIZE', NO_SIZE)
-  }
-
-  #warn(code: string, text: string): void {
-    if (this.#warned.has(code)) return
-    this.#warned.add(code)
-    this.#context.reporter.warn(code, text)
   }
 }
 

@@ -45,8 +45,9 @@ export class MQEmitterTutti extends LocalEmitter {
     this.persistence = new Persistence(group, name, this.#report)
     const open = (joined: Group): Channel => {
       warnOfForeignGroup(joined)
-      return joined
-        .channel(name)
+      const channel = joined.channel(name)
+      channel.isOfAdapter = true
+      return channel
         .on('view', (_, change) => this.persistence.catchUp?.onView(change))
         .on('message', message => this.#deliver(message, message.from.name === joined.self.name))
     }

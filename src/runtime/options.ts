@@ -56,6 +56,8 @@ export interface CheckedOptions {
   readonly confirm: 'majority' | undefined
   readonly expect: number
   readonly quorumMin: number | undefined
+  /** The application has passed `quorumMin`, which `servers` would only imply. */
+  readonly isQuorumMinStated: boolean
   readonly votersMax: number | undefined
   readonly witness: boolean
   readonly voter: boolean
@@ -241,6 +243,7 @@ export function engineConfigOf(
     profile: {
       role: roleOf(options),
       quorumMin: options.quorumMin,
+      isQuorumMinStated: options.isQuorumMinStated || undefined,
       votersMax: options.votersMax,
       servers: options.servers,
       confirm: options.confirm,
@@ -276,7 +279,10 @@ export function checkOrder(what: string, value: unknown): Order {
   throw optionError(`${what} must be 'fifo', 'causal' or 'total', not ${show(value)}`)
 }
 
-type Voting = Pick<CheckedOptions, 'servers' | 'expect' | 'quorumMin' | 'votersMax' | 'witness' | 'voter'>
+type Voting = Pick<
+  CheckedOptions,
+  'servers' | 'expect' | 'quorumMin' | 'isQuorumMinStated' | 'votersMax' | 'witness' | 'voter'
+>
 
 function votingOf(options: JoinOptions): Voting {
   const { witness = false, voter = true, log } = options
@@ -299,8 +305,17 @@ function votingOf(options: JoinOptions): Voting {
     throw optionError('a witness always votes, so witness: true cannot be combined with voter: false')
   if (!voter && log !== undefined) throw optionError('a member with voter: false cannot keep a log')
   // A non-voter may share its options with the servers, but has no say in the rules of the group.
-  if (!voter) return { servers: undefined, expect, quorumMin: undefined, votersMax: undefined, witness, voter }
-  return { servers, expect, quorumMin, votersMax, witness, voter }
+  if (!voter)
+    return {
+      servers: undefined,
+      expect,
+      quorumMin: undefined,
+      isQuorumMinStated: false,
+      votersMax: undefined,
+      witness,
+      voter,
+    }
+  return { servers, expect, quorumMin, isQuorumMinStated: options.quorumMin !== undefined, votersMax, witness, voter }
 }
 
 function serversOf(servers: unknown): number | undefined {

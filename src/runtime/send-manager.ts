@@ -23,6 +23,8 @@ export interface SendListener {
   onHeld(isForReaders: boolean): void
   /** The window is open again after a refused offer. */
   onDrain(): void
+  /** Whether safe sends must wait even in a view that can confirm them. */
+  holdsSafeSends(): boolean
 }
 
 /** The sends of one member by destination: the whole group, or one other member. */
@@ -76,7 +78,7 @@ export class SendManager {
       return false
     }
     if (this.#context.lifecycle.isClosed) return false
-    if (isSafeClass(messageClass) && this.#isInMinority()) {
+    if (isSafeClass(messageClass) && this.#holdsSafeSends()) {
       this.isOfferRefused = this.#isOfferHeld = true
       return false
     }
@@ -193,7 +195,7 @@ export class SendManager {
 
   /** Fails the sends to members that have left the view. */
   onView(): void {
-    if (this.#isOfferHeld && !this.#isInMinority()) {
+    if (this.#isOfferHeld && !this.#holdsSafeSends()) {
       this.#isOfferHeld = false
       this.#isDrainDue = true
     }
@@ -237,7 +239,7 @@ export class SendManager {
       const { messageBytesMax } = this.#context.engine
       if (data.length > messageBytesMax) return tooLarge(data.length, messageBytesMax)
       // A joiner, which can end the minority, needs the messages of protocols.
-      if (lane !== PROTOCOL && isSafeClass(messageClass) && this.#isInMinority()) return 'refused'
+      if (lane !== PROTOCOL && isSafeClass(messageClass) && this.#holdsSafeSends()) return 'refused'
       const result =
         lane === SERVICE && to === null && this.#isViewUnseen ? REFUSED : driver.submit(data, to, messageClass, lane)
       if (result !== REFUSED && lane === PROTOCOL) this.#controlSent++
@@ -267,11 +269,11 @@ export class SendManager {
     return latestView !== null && latestView.tag !== stint.view?.tag
   }
 
-  #isInMinority(): boolean {
+  #holdsSafeSends(): boolean {
     const { view } = this.#context.engine
-    if (view === this.#confirming || view === null) return false
-    if (mayConfirm(view)) this.#confirming = view
-    return view !== this.#confirming
+    if (view === null) return false
+    if (view !== this.#confirming && mayConfirm(view)) this.#confirming = view
+    return view !== this.#confirming || this.#listener.holdsSafeSends()
   }
 
   #isUnreported(messageClass: number): boolean {

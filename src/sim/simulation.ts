@@ -28,6 +28,7 @@ import type { SimDisk } from './sim-disk.js'
 import type { SimDns } from './sim-dns.js'
 import { type NetworkTotals, SimNetwork, type SimNetworkPort, type Wiretap } from './sim-network.js'
 import { SimProcess } from './sim-process.js'
+import { SimRegister } from './sim-register.js'
 import { CallbackEvent, SimWorld } from './sim-world.js'
 import type { Link } from './switch/links.js'
 import type { TraceLine } from './trace.js'
@@ -134,6 +135,7 @@ export class Simulation {
   readonly #lifeOf = new Map<SimNetworkPort, Life>()
   readonly #voters: Voters = new Map()
   readonly #disks: Disks
+  readonly #register = new SimRegister()
   readonly #cores: SharedCores | undefined
   readonly #path: SimulationOptions['path']
   /** By host: see `SimClock.aheadMs`. */
@@ -316,7 +318,8 @@ export class Simulation {
       const countsServers = !opened.hasLog && !opened.internals.continuesApart
       return recorder.attach(opened, countsServers ? options.servers : undefined)
     }
-    return { ports: { network: port, clock: process.clock, random, signatures, cipher: port.cipher }, attach }
+    const host = this.#register.portFor(ordinal + 1, pid => !this.#lives[pid - 1].process.stopped)
+    return { ports: { network: port, clock: process.clock, random, signatures, cipher: port.cipher, host }, attach }
   }
 
   /** Advances simulated time by `ms`. */

@@ -1,5 +1,6 @@
 import type { Role } from '../base/agreed-view.js'
 import type { MemberMeta } from '../base/members.js'
+import { type Confirmed, decodeConfirmed } from './confirmed.js'
 import { decodeFeatures, encodeFeatures } from './features.js'
 import type { tutti } from './generated/control.js'
 import {
@@ -32,6 +33,10 @@ export interface Profile {
   readonly votersMax?: number | undefined
   readonly servers?: number | undefined
   readonly failureTimeoutMs?: number | undefined
+  /** Present if the application has passed `quorumMin`, which `servers` would only imply. */
+  readonly isQuorumMinStated?: true | undefined
+  /** How far its history goes. A member omits it while it has the state of a view that can confirm messages. */
+  readonly confirmed?: Confirmed | undefined
   /** Present if the member states that option. */
   readonly confirm?: 'majority' | undefined
   /** The random id of the member's log. */
@@ -60,6 +65,8 @@ export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
     ...encodeFeatures(features),
     role: encodeRole(role),
     quorumMin,
+    quorumMinStated: profile.isQuorumMinStated,
+    confirmed: profile.confirmed,
     votersMax,
     servers,
     expect,
@@ -82,6 +89,8 @@ export function decodeProfile(profile: tutti.Profile.$Properties | null | undefi
     features: decodeFeatures(profile),
     role: decodeRole(role),
     quorumMin: Math.min(quorumMin ?? 0, MEMBERS_MAX) || undefined,
+    isQuorumMinStated: profile?.quorumMinStated || undefined,
+    confirmed: decodeConfirmed(profile?.confirmed),
     votersMax: decodeVotersMax(votersMax),
     servers: decodeServers(servers),
     seat: decodeSeatId(seat),

@@ -1,6 +1,7 @@
 import type { AgreedView, GroupRules, Peer } from '../base/agreed-view.js'
 import { decodeAncestry, encodeAncestry } from './ancestry.js'
 import { fromHex, toHex } from './bytes.js'
+import { decodeConfirmed } from './confirmed.js'
 import { decodeFeatures, encodeFeatures } from './features.js'
 import { tutti } from './generated/control.js'
 import { VERSION } from './header.js'
@@ -113,6 +114,8 @@ export function encodeView(view: AgreedView): tutti.View.$Properties {
     replaced: view.replaced.map(encodeView),
     ...encodeFeatures(view.features),
     quorumMin: view.quorumMin > 1 ? view.quorumMin : undefined,
+    quorumMinStated: view.isQuorumMinStated,
+    confirmed: view.confirmed,
     votersMax: view.votersMax,
     servers: view.servers,
     ...encodeSeating(view),
@@ -170,6 +173,8 @@ export function decodeView(view: tutti.View.$Properties | null | undefined, dept
     packetBytes,
     features: decodeFeatures(view),
     quorumMin: view?.quorumMin || 1,
+    isQuorumMinStated: view?.quorumMinStated || undefined,
+    confirmed: decodeConfirmed(view?.confirmed),
     votersMax: decodeVotersMax(view?.votersMax),
     servers: decodeServers(view?.servers),
     ...seating,

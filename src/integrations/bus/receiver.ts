@@ -81,6 +81,7 @@ export class Receiver {
 
   private constructor(channel: Channel) {
     this.channel = channel
+    channel.isOfAdapter = true
     this.#view = channel.view
     this.#hasLeft = channel.group.internals.lifecycle.isClosed
     this.retention = StateRelay.of(channel, TOPICS_PREFIX + channel.name, TOPICS_MACHINE, this.#relayListener())

@@ -18,7 +18,8 @@ type State =
 type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'onMoved' | 'resize' | 'onOverflow' | 'leave' | 'endTurn'
 
 type FailureDetection = 'onPortClosed' | 'onResumed' | 'probe' | 'slowSequencer'
-type ViewChanges = 'handOverJoiners' | 'reform' | 'onStateReceived' | 'reviewVotes' | 'carriedOver' | 'formerMembers'
+type ViewChanges =
+  'handOverJoiners' | 'reform' | 'onStateReceived' | 'reviewVotes' | 'carriedOver' | 'formerMembers' | 'standing'
 type Streams = 'announceStored' | 'announceResponders' | 'lagsMs' | 'waitReasonOf' | 'unreadBytesAt' | 'slowTold'
 type Parking = 'parked' | 'park' | 'unpark'
 

@@ -1,4 +1,5 @@
 import type { MemberReport, ReportedSeat, Standing } from '../../base/types.js'
+import { awaitsFounders } from '../../wire/founders.js'
 import { allSeats } from '../../wire/seats.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { MembershipOptions } from './effects.js'
@@ -14,8 +15,9 @@ export function standingOf(
   lineage: string | null,
 ): Standing {
   const isProvisional = installed !== null && isUnused(installed.view, installed.streams.index)
-  // A provisional lineage can still have state, which an excluded member has brought along.
-  const isBlank = isProvisional && !options.hasChanges()
+  // A provisional lineage can still have state, which a survivor or an excluded member has brought along.
+  const isBlank =
+    isProvisional && !options.hasChanges() && !(awaitsFounders(installed.view) && options.confirmations.last.token > 0)
   return {
     hasQuorum: installed?.hasQuorum === true && !isProvisional,
     isWitness: options.profile.role === 'witness',

@@ -29,6 +29,11 @@ export class GroupSecret {
     return this.#expand(epochId).subarray(0, KEY_BYTES)
   }
 
+  /** A text that only the holders of this secret know, and that reveals nothing of it. */
+  get hostKey(): string {
+    return this.#expand('host').toString('hex')
+  }
+
   equals(other: GroupSecret): boolean {
     return timingSafeEqual(this.#extracted, other.#extracted)
   }

@@ -99,7 +99,7 @@ export class SnapshotTransfer implements Transfer {
 
   /** A view follows, for which members exchange the state. */
   onStateEvent(event: StateEvent): void {
-    const { provider, receivers, view, isFirst } = event
+    const { provider, receivers, view, isFirst, isReplaced } = event
     const incoming = this.#incoming
     if (provider === null) {
       // This member may now provide the state. Unless it delivers its held messages first, its snapshots lack them.
@@ -108,6 +108,7 @@ export class SnapshotTransfer implements Transfer {
       // such a view, it would drop a whole state that the old provider may no longer have.
     } else if (
       isFirst ||
+      isReplaced ||
       (incoming !== null && incoming.arrival !== 'whole' && incoming.from.incarnation !== provider)
     ) {
       // The new state contains the messages to the group so far, which would otherwise be applied twice. It lacks

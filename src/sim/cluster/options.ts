@@ -107,7 +107,8 @@ export function joinOptionsOf(cluster: DeployedOptions, own: JoinOptions): JoinO
   const { logs, votersMax, servers, confirm, failureTimeoutMs = own.failureTimeoutMs } = cluster
   const peers = cluster.peers ? [PEERS_NAME] : undefined
   const options = { ...(logs && { log: { dir: 'log' } }), peers, votersMax, servers, ...own, failureTimeoutMs }
-  if (options.servers === undefined) return options
+  // Each process has a host of its own, so a group without a size must accept the risk.
+  if (options.servers === undefined) return { ...options, quorumMin: options.quorumMin ?? 1 }
   // `servers` implies `expect` and `quorumMin`.
   return { ...options, ...(options.log && { confirm }), expect: undefined, quorumMin: undefined }
 }

@@ -5,7 +5,7 @@ import type { MembershipOptions } from '../effects.js'
 import type { Joiner, Profiles, Terms } from './negotiation.js'
 
 /** What the proposer of a view knows. */
-export interface Knowledge extends Pick<MembershipOptions, 'mayVote' | 'hasChanges' | 'writeIndex'> {
+export interface Knowledge extends Pick<MembershipOptions, 'mayVote' | 'hasChanges' | 'hasDirectory' | 'writeIndex'> {
   /** Incarnations of the members that have received the state. */
   readonly received: ReadonlySet<string>
   readonly profiles: Profiles
@@ -22,11 +22,13 @@ export interface Knowledge extends Pick<MembershipOptions, 'mayVote' | 'hasChang
 }
 
 /** The next view when its members are known, but not yet their votes (next-view.ts). */
-export interface ViewDraft extends Pick<AgreedView, 'tag' | 'features' | 'servers' | 'votersMax'> {
+export interface ViewDraft extends Pick<AgreedView, 'tag' | 'features' | 'servers' | 'votersMax' | 'confirmed'> {
   /** By seniority, with the joiners last. `voter` still refers to the closing view. */
   readonly members: readonly Peer[]
   /** The only member of the next view, if none of `members` can vote. */
   readonly last: Peer
+  /** See `StateAssignment`. */
+  readonly elected: Peer | undefined
   /** The joiners among `members`. */
   readonly joining: readonly Joiner[]
   readonly profileOf: (peer: Peer) => Profile | undefined

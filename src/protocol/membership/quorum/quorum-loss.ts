@@ -1,6 +1,7 @@
 import { clause } from '../../../base/prose.js'
 import type { Endpoint } from '../../../base/types.js'
 import { toHex } from '../../../wire/bytes.js'
+import { foundersOf } from '../../../wire/founders.js'
 import type { tutti } from '../../../wire/generated/control.js'
 import { decodeProfile, type Role } from '../../../wire/profile.js'
 import { decodeSeatId, holdsSeat } from '../../../wire/seats.js'
@@ -206,8 +207,8 @@ export class QuorumLoss {
   }
 
   /**
-   * Witnesses continue under weaker conditions. They have no application that could call `reform`, and without them the
-   * first server to restart would found a group anyway.
+   * Witnesses take a joiner with the name of a missing voter as proof of its death. They have no application that could
+   * call `reform`.
    */
   get #areOnlyWitnessesLeft(): boolean {
     const { view, voters, detector } = this.#context
@@ -226,13 +227,13 @@ export class QuorumLoss {
   /** How many processes it takes to continue. With fewer, the others could form a second group behind a partition. */
   get #needed(): number {
     const { view } = this.#context
+    if (foundersOf(view) > 0) return foundersOf(view)
     if (view.members.every((_, rank) => this.#isOnThisHost(rank))) return 1
     return view.quorumMin > 1 ? view.quorumMin : (view.servers ?? headcount(view))
   }
 
   #areEnough(nowMs: number): boolean {
     const { view, self, streams, detector } = this.#context
-    if (this.#areOnlyWitnessesLeft && this.#counted.outsiders(nowMs).length > 0) return true
     // A second group is running already, and each write that it confirms while this one waits is lost in the merge.
     if (view.quorumMin === 1 && this.#seen.has('lighter group', nowMs)) return true
     // No member watches all followers, so the census counts them by their beacons.

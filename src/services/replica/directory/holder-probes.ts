@@ -1,3 +1,4 @@
+import { foundersOf } from '../../../wire/founders.js'
 import type { LocalStates } from '../locator.js'
 import type { DirectoryRound } from './directory-round.js'
 
@@ -5,7 +6,7 @@ const PROBE_MS = 1_000
 
 /**
  * Probes the absent holders for which this member's copies wait. "Port unreachable" shows that a process has ended, and
- * its copy with it.
+ * its copy with it. A group that relies on its `servers` trusts only this host, because a firewall can answer for another.
  */
 export class HolderProbes {
   readonly #states: LocalStates
@@ -22,7 +23,11 @@ export class HolderProbes {
     const round = this.#currentRound()
     if (this.#isProbing || round === undefined) return
     const { driver } = this.#states.context
-    const awaited = this.#states.copies().flatMap(({ name }) => round.directory?.awaited(name) ?? [])
+    const trustsAllHosts = foundersOf(this.#states.position.view) === 0
+    const awaited = this.#states
+      .copies()
+      .flatMap(({ name }) => round.directory?.awaited(name) ?? [])
+      .filter(holder => trustsAllHosts || this.#states.oneHost.isLocal(holder))
     if (awaited.length === 0) return
     for (const [process, endpoint] of new Map(awaited.map(({ process, endpoint }) => [process, endpoint])))
       driver.probe(endpoint, () => this.#currentRound() === round && round.notices.send(['dead', round.id, process]))

@@ -1,0 +1,157 @@
+import { hash } from 'node:crypto'
+import { messageOf, TuttiError } from '../base/errors.js'
+import type { HostPort, Resident } from '../base/ports.js'
+import { listed } from '../base/prose.js'
+import type { ViewEvent } from '../base/types.js'
+import type { Keyring } from '../protocol/seal/keyring.js'
+import type { AgreedView } from '../wire/view-codec.js'
+import type { MemberContext } from './context.js'
+import type { OneHost } from './one-host.js'
+import type { CheckedOptions } from './options.js'
+
+const POLL_MS = 200
+const KEY_DIGITS = 24
+
+/** Whether a member has strict state from its start, and so must not finish its `join` while it awaits neighbours. */
+export const holdsData = ({ state, log }: CheckedOptions): boolean => state !== undefined || log !== undefined
+
+/**
+ * The other processes on this host that hold strict state of a group without a size. A stopped process answers nothing,
+ * but may have the only copy: 1. b is at a breakpoint. 2. a restarts, founds a group, and writes. 3. b returns.
+ *
+ * So a member registers with its host before it uses strict state. It then waits until each registered process is in
+ * its view or has ended, or until it meets a neighbour that has already waited. Of two processes, the one that
+ * registers later sees the other, so they cannot both commit alone.
+ */
+export class Neighbours {
+  readonly #context: MemberContext
+  readonly #oneHost: OneHost
+  readonly #host: HostPort | undefined
+  readonly #onCurrent: () => void
+  #keyring: Keyring | undefined
+  #view: AgreedView | undefined
+  /**
+   * - `unregistered`: this member holds no strict state.
+   * - `doubtful`: a process outside its view may have committed something that the group does not know of.
+   * - `current`: none can have.
+   */
+  #standing: 'unregistered' | 'doubtful' | 'current' = 'unregistered'
+  #absent: readonly Resident[] = []
+
+  /** @param onCurrent  called in a later turn, when a wait has ended */
+  constructor(context: MemberContext, oneHost: OneHost, host: HostPort | undefined, onCurrent: () => void) {
+    this.#context = context
+    this.#oneHost = oneHost
+    this.#host = host
+    this.#onCurrent = onCurrent
+    this.#keyring = context.options.keyring
+  }
+
+  /** Whether this member must neither open nor change strict state now. */
+  get areAwaited(): boolean {
+    return this.#standing === 'doubtful'
+  }
+
+  /** Why this member waits for its neighbours. Undefined if it does not. */
+  get remedy(): string | undefined {
+    if (!this.areAwaited || this.#absent.length === 0) return undefined
+    const processes = this.#absent.map(({ pid, port }) => `${pid} (UDP port ${port})`)
+    return (
+      `on this host, the process ${listed(processes)} has data of this group, and has not joined. It may be stopped, ` +
+      'as at a breakpoint. Let it run again, or end it to give up its data'
+    )
+  }
+
+  /** This member is about to hold strict state. */
+  register(): void {
+    if (this.#standing !== 'unregistered' || !this.#oneHost.isUnsized) return
+    this.#standing = 'doubtful'
+    this.#updateEntry()
+    this.#look()
+  }
+
+  /** Must be called after `OneHost.onView`. */
+  onView({ agreed, index = 0 }: ViewEvent): void {
+    this.#view = agreed
+    this.#updateEntry()
+    const self = agreed.members[this.#context.rank]
+    const hasHolder = agreed.members.some(peer => peer !== self && peer.state === 'held' && this.#oneHost.isLocal(peer))
+    // Logs with messages continue only by a quorum. Without logs, `confirmed` shows that the holders are in doubt too.
+    if (agreed.logged ? index > 0 : hasHolder && agreed.confirmed === undefined) this.onVouched()
+    else if (this.#look()) this.#end()
+  }
+
+  /** The group may have confirmed something that this member lacks. */
+  onLeftBehind(): void {
+    if (this.#standing === 'current') this.#standing = 'doubtful'
+  }
+
+  /** This member's group has a neighbour that has already waited. */
+  onVouched(): void {
+    if (!this.areAwaited) return
+    this.#standing = 'current'
+    this.#end()
+  }
+
+  rekey(keyring: Keyring): void {
+    this.#keyring = keyring
+    this.#updateEntry()
+  }
+
+  close(): void {
+    this.#standing = 'unregistered'
+    this.#host?.register([], 0, this.#onError)
+  }
+
+  /** Returns whether a doubt has ended. */
+  #look(): boolean {
+    const { driver, engine, latestView, waits } = this.#context
+    if (!this.areAwaited || latestView === null || latestView.tag !== this.#view?.tag) return false
+    const members = latestView.members.filter(member => this.#oneHost.isLocal(member))
+    const ports = new Set([engine.self, ...members].map(({ endpoint }) => endpoint.port))
+    const residents = this.#oneHost.isUnsized ? (this.#host?.residents(this.#keys) ?? []) : []
+    this.#absent = [
+      ...new Map(residents.filter(({ port }) => !ports.has(port)).map(each => [each.port, each])).values(),
+    ]
+    if (this.#absent.length === 0) this.#standing = 'current'
+    else {
+      driver.schedule(POLL_MS, this.#poll)
+      waits.begin()
+    }
+    return !this.areAwaited
+  }
+
+  readonly #poll = (): void => {
+    if (this.#look()) this.#onCurrent()
+  }
+
+  #end(): void {
+    this.#context.driver.schedule(0, this.#onCurrent)
+  }
+
+  /** The address and the port change when this member moves. */
+  #updateEntry(): void {
+    if (this.#standing !== 'unregistered')
+      this.#host?.register(this.#keys, this.#context.engine.self.endpoint.port, this.#onError)
+  }
+
+  /** Processes that can form one group have a key in common. */
+  get #keys(): string[] {
+    const { options, engine } = this.#context
+    const place = [
+      options.group,
+      options.address,
+      options.port,
+      options.peers !== undefined,
+      engine.self.endpoint.address,
+    ]
+    const secrets = this.#keyring?.secrets.map(({ hostKey }) => hostKey) ?? []
+    if (this.#keyring === undefined || this.#keyring.plaintext !== undefined) secrets.push('')
+    return secrets.map(secret => hash('sha256', JSON.stringify([...place, secret])).slice(0, KEY_DIGITS))
+  }
+
+  readonly #onError = (cause: Error): void => {
+    const problem = `this member could not register with its host, so a new process would not wait for it: ${messageOf(cause)}`
+    this.#context.reporter.alert(new TuttiError('ERR_TUTTI_NETWORK', problem, { cause }))
+  }
+}

@@ -1,0 +1,29 @@
+import { hasFeature, SAFE_LINEAGES } from './features.js'
+import { type AgreedView, headcount } from './view-codec.js'
+
+/**
+ * A new lineage commits nothing until every process that could hold data is in it. With `servers`, these *founders* are
+ * all the servers: a process without a log cannot know what it has confirmed before a restart, so a majority of such
+ * processes proves nothing. Without `servers`, they are the processes on this host (runtime/neighbours.ts).
+ *
+ * The lineage then continues the history that was confirmed last. See docs/internals/membership.md, "Founders".
+ */
+
+type Terms = Pick<AgreedView, 'features' | 'logged' | 'continues' | 'servers' | 'isQuorumMinStated'>
+
+/** Whether the group has no logs, and has not chosen to risk its data for the sake of availability. */
+export const guardsLineage = (view: Terms): boolean =>
+  hasFeature(view, SAFE_LINEAGES) && !view.logged && !view.continues && !view.isQuorumMinStated
+
+/** The number of servers that a new lineage needs; 0: a quorum is enough. */
+export const foundersOf = (view: Terms): number => (guardsLineage(view) ? (view.servers ?? 0) : 0)
+
+/** Whether the lineage is provisional, and stays so until it has all servers. */
+export const awaitsFounders = (view: AgreedView): boolean => view.expect > 0 && foundersOf(view) > 0
+
+/** Whether such a lineage has its servers, and only waits until they have exchanged what they hold. */
+export const hasFounders = (view: AgreedView): boolean => awaitsFounders(view) && headcount(view) >= view.expect
+
+/** Makes a view provisional if it lacks a server, because that server may have newer data. */
+export const withFounders = (view: AgreedView): AgreedView =>
+  headcount(view) < foundersOf(view) ? { ...view, expect: Math.max(view.expect, foundersOf(view)) } : view
