@@ -35,9 +35,9 @@ export function pendingCall(
   if (phase === 'closed') return null
   const call = phase === 'leaving' ? 'leave' : hasJoined && context.engine.view ? 'send' : 'join'
   return (
+    absentNeighbours(call, neighbours) ??
     blocked(call, context, transfer) ??
     tooFewVoters(call, context) ??
-    absentNeighbours(call, neighbours) ??
     services.pending ??
     heldTell(context, sends) ??
     unanswered(call, context, sends)
@@ -48,9 +48,12 @@ export function pendingCall(
 const expectedBy = ({ expect, byzantine }: CheckedOptions, view: AgreedView): number =>
   byzantine === undefined ? expect : Math.min(expect, view.members.length)
 
-/** Whether `join` must wait for more members than this view has. */
+/**
+ * Whether `join` must wait for more members than this view has. It does not wait until the founders have exchanged their
+ * data, because a member gives its `state` away only after its `join`.
+ */
 export const lacksMembers = (options: CheckedOptions, view: AgreedView): boolean =>
-  headcount(view) < expectedBy(options, view) || awaitsFounders(view)
+  headcount(view) < expectedBy(options, view) || (awaitsFounders(view) && !hasFounders(view))
 
 /**
  * A member with another secret looks like one that is down or behind a firewall, and `reform` would then split the

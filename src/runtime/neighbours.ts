@@ -84,6 +84,7 @@ export class Neighbours {
   /** The group may have confirmed something that this member lacks. */
   onLeftBehind(): void {
     if (this.#standing === 'current') this.#standing = 'doubtful'
+    this.#absent = []
   }
 
   /** This member's group has a neighbour that has already waited. */

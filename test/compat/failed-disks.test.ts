@@ -1,8 +1,8 @@
 // @module-tag slow
 
 import { type Group, openGroup } from 'tutti'
-import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 import { hasRelease, importRelease, PREVIOUS_RELEASE } from './release.js'
 
 test.runIf(hasRelease())(

@@ -1,9 +1,9 @@
 // @module-tag slow
 
 import { type Group, type JoinOptions, openGroup } from 'tutti'
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { loadRelease } from '../../src/sim/release.js'
+import { Simulation } from '../setup/any-hosts.js'
 import { EVERY_CASE, SOAK } from '../tier.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 import { buildRelease, hasRelease, PREVIOUS_RELEASE } from './release.js'

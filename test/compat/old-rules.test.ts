@@ -30,7 +30,6 @@ function worldOf(archive: string, options: JoinOptions) {
 }
 
 test('a checkpoint of 0.2 that has skipped an increment is not trusted', async () => {
-  allowWarnings('TUTTI_NO_SIZE')
   const { world, start } = worldOf('skipped-increment', { quorumMin: 1 })
   const [, b] = await start('ab')
   await world.until(b.checkpoint())

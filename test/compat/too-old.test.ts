@@ -11,7 +11,7 @@ import { World } from '../setup/world.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 import { buildRelease, hasRelease, importRelease, PREVIOUS_RELEASE, ROOT } from './release.js'
 
-allowWarnings(...FAULT_WARNINGS, 'TUTTI_NO_SIZE', 'ERR_TUTTI_VERSION')
+allowWarnings(...FAULT_WARNINGS, 'ERR_TUTTI_VERSION')
 
 const LOG = { log: { dir: 'log' } }
 const FORMS: Record<string, JoinOptions> = {

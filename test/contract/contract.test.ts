@@ -8,7 +8,7 @@ import { GUARANTEES } from './guarantees.js'
 import { type Cell, cellOf, type Row } from './row.js'
 import { Site } from './site.js'
 
-allowWarnings(...FAULT_WARNINGS, 'TUTTI_NO_SIZE')
+allowWarnings(...FAULT_WARNINGS)
 
 const NAMES = Object.keys(FORMS) as FormName[]
 const SEEDS = byTier(1, 1, 50)

@@ -1,9 +1,9 @@
 import { ReplicatedMap } from 'tutti/map'
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { fromHex } from '../../src/wire/bytes.js'
 import { hash32 } from '../../src/wire/checksum.js'
 import { encodeControl } from '../../src/wire/control-codec.js'
+import { Simulation } from '../setup/any-hosts.js'
 import { World } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
 

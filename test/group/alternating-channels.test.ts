@@ -1,6 +1,6 @@
 import type { Channel, Group, JoinOptions, SendOptions } from 'tutti'
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 import { membersOf } from '../setup/world.js'
 import { byTier, SOAK } from '../tier.js'
 

@@ -5,9 +5,6 @@ import type { Simulation } from 'tutti/sim'
 import { transactions } from 'tutti/transactions'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { membersOf, newWorld, SMALL_WINDOW } from '../setup/world.js'
-import { allowWarnings } from '../warnings/warnings.js'
-
-allowWarnings('TUTTI_NO_SIZE')
 
 /** Protocols beside messages that wait for a reader. */
 

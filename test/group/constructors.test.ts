@@ -1,8 +1,8 @@
 import { Group, Observer, Replica } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
-import { Simulation } from 'tutti/sim'
 import { Transactions } from 'tutti/transactions'
 import { expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 
 test.each([
   ['ReplicatedMap.open(', ReplicatedMap],

@@ -1,9 +1,9 @@
 import type { Group, JoinOptions } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { ReplicatedMap } from 'tutti/map'
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { exclusionText } from '../../src/group/exclusion-warning.js'
+import { Simulation } from '../setup/any-hosts.js'
 import { Feed } from '../setup/traffic.js'
 import { warningsOf } from '../warnings/warnings.js'
 

@@ -1,6 +1,6 @@
 import type { Group } from 'tutti'
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 import { listen } from '../setup/world.js'
 import { casesByTier } from '../tier.js'
 

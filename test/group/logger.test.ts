@@ -2,9 +2,9 @@ import { Console } from 'node:console'
 import { PassThrough } from 'node:stream'
 import { text as textOf } from 'node:stream/consumers'
 import pino from 'pino'
-import { Simulation } from 'tutti/sim'
 import { expect, test, vi } from 'vitest'
 import { adaptLogger } from '../../src/runtime/logger.js'
+import { Simulation } from '../setup/any-hosts.js'
 
 test("a console logs views and waits, and another member's name stays text", async () => {
   const output = new PassThrough()

@@ -1,6 +1,6 @@
 import { type Group, type Sent, TuttiError } from 'tutti'
-import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 import { iterate, listen, membersOf, newWorld, votersOf } from '../setup/world.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 

@@ -1,10 +1,10 @@
 import type { Group, JoinOptions } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { Observer } from '../../src/group/observer.js'
 import { channelTag, RESERVED_CHANNELS } from '../../src/wire/channel-tags.js'
 import { groupTagFor, nameCheckFor, withNameCheck } from '../../src/wire/group-name.js'
+import { Simulation } from '../setup/any-hosts.js'
 import { allowWarnings, warningsOf } from '../warnings/warnings.js'
 
 const [FIRST, SECOND] = ['tenant-9822', 'tenant-97022']

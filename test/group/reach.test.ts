@@ -1,10 +1,10 @@
 // @module-tag slow
 
 import type { NetworkPort } from 'tutti'
-import { Simulation } from 'tutti/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SimNetworkPort } from '../../src/sim/sim-network.js'
 import { viewTagOf } from '../../src/wire/header.js'
+import { Simulation } from '../setup/any-hosts.js'
 
 test('the port knows the members of a view before it gets the first message for them', async () => {
   const { prototype } = SimNetworkPort

@@ -6,8 +6,6 @@ import { FORMS, type FormName } from '../contract/forms.js'
 import { Site } from '../contract/site.js'
 import { allowWarnings, warningsOf } from '../warnings/warnings.js'
 
-allowWarnings('TUTTI_NO_SIZE')
-
 async function start(form: FormName = 'logs') {
   const sim = new Site(FORMS[form], 1)
   const [{ view }] = await sim.open({ failureTimeoutMs: 3_000 })

@@ -5,10 +5,8 @@ import { describe, expect, test } from 'vitest'
 import { linesOf } from '../../src/cli/top/lines.js'
 import { metricsText } from '../../src/integrations/observe/metrics.js'
 import { ReportCollector } from '../../src/integrations/observe/overview.js'
-import { allowWarnings, warningsOf } from '../warnings/warnings.js'
+import { warningsOf } from '../warnings/warnings.js'
 import { ALL_FORMS, loop, never, READERS, shop, tierOf } from './shop.js'
-
-allowWarnings('TUTTI_NO_SIZE')
 
 const slowReaders = () => warningsOf('TUTTI_SLOW_READER')
 

@@ -12,8 +12,6 @@ import type { Site } from '../contract/site.js'
 import { allowWarnings, warningsOf } from '../warnings/warnings.js'
 import { ALL_FORMS, codeOf, loop, never, READERS, range, type Shop, shop, tierOf } from './shop.js'
 
-allowWarnings('TUTTI_NO_SIZE')
-
 /** Simulated time in which a member leaves if it waits for nothing. */
 const AT_ONCE_MS = 100
 const dropped = async (pattern: RegExp) =>

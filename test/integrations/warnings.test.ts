@@ -2,10 +2,10 @@ import { type Group, TuttiError } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { exportTo } from 'tutti/export'
 import { TuttiStore } from 'tutti/rate-limit'
-import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { reporter } from '../../src/integrations/reporter.js'
 import { report } from '../../src/recipes/shared-state.js'
+import { Simulation } from '../setup/any-hosts.js'
 import { warningsOf } from '../warnings/warnings.js'
 
 const failure = new TuttiError('ERR_TUTTI_STATE', 'it has failed')

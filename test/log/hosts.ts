@@ -10,7 +10,7 @@ import { createFile } from '../../src/log/segment-files.js'
 import { openFileLog } from '../../src/node/files/file-log.js'
 import { SeededRandom } from '../../src/sim/random.js'
 import { SimDisk } from '../../src/sim/sim-disk.js'
-import { Simulation } from '../../src/sim/simulation.js'
+import { Simulation } from '../setup/any-hosts.js'
 import type { LogHost } from './log-suite.js'
 
 export const SETTINGS: LogSettings = { group: 'orders', sync: 'interval', salt: 1 }

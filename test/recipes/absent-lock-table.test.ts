@@ -1,11 +1,11 @@
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
-import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 import { allowWarnings, guardedLogger } from '../warnings/warnings.js'
 
 test('after a restart of the servers, a lock waits for a silent host with the only table until its lease has ended', async () => {
-  allowWarnings('TUTTI_NO_SIZE', 'TUTTI_POSSIBLE_LOSS', 'TUTTI_STATE_LOST')
+  allowWarnings('TUTTI_POSSIBLE_LOSS', 'TUTTI_STATE_LOST')
   const sim = new Simulation({ seed: 1 })
   const start = (name: string, voter = true) => sim.join('shop', { name, voter, waiting() {}, logger: guardedLogger() })
   const [, , a, client] = [await start('b'), await start('c'), await start('a'), await start('client', false)]

@@ -6,8 +6,6 @@ import { expect, test, vi } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
 
-allowWarnings('TUTTI_NO_SIZE')
-
 async function open() {
   const sim = newWorld()
   const groups = await membersOf(sim, ['a', 'b', 'c'], { waiting() {} })

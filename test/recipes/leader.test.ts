@@ -4,8 +4,6 @@ import { expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
 
-allowWarnings('TUTTI_NO_SIZE')
-
 /** Members that stand for one leadership. The work returns at once, as if it had started a timer. */
 async function candidates(...names: string[]) {
   const sim = newWorld()

@@ -1,12 +1,12 @@
 import type { Group } from 'tutti'
 import { type Lease, type LockOptions, lock } from 'tutti/lock'
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 import { membersOf, newWorld } from '../setup/world.js'
 import { SOAK } from '../tier.js'
 import { allowWarnings, FAULT_WARNINGS, warningsOf } from '../warnings/warnings.js'
 
-allowWarnings(...FAULT_WARNINGS, 'TUTTI_NO_SIZE')
+allowWarnings(...FAULT_WARNINGS)
 
 /** Notes the holders of one lock. A holder ends when its signal aborts or its work is done. */
 class Holders {

@@ -1,13 +1,10 @@
 import { deepStrictEqual } from 'node:assert'
 import * as fc from 'fast-check'
 import { ReplicatedMap } from 'tutti/map'
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { nested, values } from '../services/values.js'
+import { Simulation } from '../setup/any-hosts.js'
 import { membersOf, newWorld } from '../setup/world.js'
-import { allowWarnings } from '../warnings/warnings.js'
-
-allowWarnings('TUTTI_NO_SIZE')
 
 async function open<V>() {
   const sim = newWorld()

@@ -2,15 +2,15 @@
 
 import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
-import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 import { allowWarnings, guardedLogger } from '../warnings/warnings.js'
 
 test.each([
   ['the claims', 100_000],
   ['the map', 1],
 ])('a claim that is confirmed as its lineage ends loses to the other winner, with %s first', async (_, bytes) => {
-  allowWarnings('TUTTI_NO_SIZE', 'TUTTI_STATE_DISCARDED')
+  allowWarnings('TUTTI_STATE_DISCARDED')
   const sim = new Simulation({ seed: 1 })
   const member = async (name: string) => {
     const group = await sim.join('shop', { name, waiting() {}, logger: guardedLogger() })

@@ -4,8 +4,6 @@ import { expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
 
-allowWarnings('TUTTI_NO_SIZE')
-
 test('each key is for one member', { tags: 'slow' }, async () => {
   const sim = newWorld()
   const groups = await membersOf(sim, ['a', 'b', 'c'])

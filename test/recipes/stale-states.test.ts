@@ -3,11 +3,9 @@ import { leader } from 'tutti/leader'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
-import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 import { allowWarnings } from '../warnings/warnings.js'
-
-allowWarnings('TUTTI_NO_SIZE')
 
 /** A member that returns from a network partition has outdated maps for a while. */
 
@@ -67,7 +65,6 @@ test('a member whose map stays outdated holds up no other claim, and gets the lo
 })
 
 test('a claim whose turn comes while a merge replaces a map waits for it, and lets others go first', async () => {
-  allowWarnings('TUTTI_NO_SIZE')
   const sim = new Simulation({ seed: 1 })
   const join = (name: string, options = {}) => sim.join('shop', { name, waiting() {}, ...options })
   const [a, b, c] = [await join('a'), await join('b'), await join('c')]

@@ -1,11 +1,8 @@
 import type { Group, JoinOptions } from 'tutti'
 import { lock } from 'tutti/lock'
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 import { membersOf } from '../setup/world.js'
-import { allowWarnings } from '../warnings/warnings.js'
-
-allowWarnings('TUTTI_NO_SIZE')
 
 /** The holder of a lock stalls, in a group whose `failureTimeoutMs` is raised. */
 

@@ -1,5 +1,5 @@
-import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 import { allowWarnings } from '../warnings/warnings.js'
 
 async function start() {

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import type { Group, SendOptions } from 'tutti'
-import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 import { listen, membersOf, newWorld } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
 

@@ -2,8 +2,8 @@
 
 import { type JoinOptions, openGroup } from 'tutti'
 import { lock } from 'tutti/lock'
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 
 const OPTIONS: JoinOptions = {
   waiting() {},

@@ -3,7 +3,6 @@
 import { ReplicatedMap } from 'tutti/map'
 import { expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
-import { allowWarnings } from '../warnings/warnings.js'
 
 const BACKLOG = 200
 const limits = { windowBytesMax: 65_536 }
@@ -15,7 +14,6 @@ test.each([
   ['no buffer for transfers', { limits: { ...limits, heldBytesMax: 0 } }],
   ['a snapshot first', { state, limits: { ...limits, heldBytesMax: 5_000 } }],
 ])('members join a group with a map while a sender has more waiting than its window holds: %s', async (_, options) => {
-  allowWarnings('TUTTI_NO_SIZE')
   const sim = newWorld()
   const groups = await membersOf(sim, ['a', 'b'], options)
   await sim.until((await sim.until(ReplicatedMap.open(groups[0], 'data'))).set('key', 1))

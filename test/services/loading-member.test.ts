@@ -2,13 +2,11 @@
 
 import type { JoinOptions } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { openGroup } from '../../src/group/open-group.js'
+import { Simulation } from '../setup/any-hosts.js'
 import { membersOf } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
-
-allowWarnings('TUTTI_NO_SIZE')
 
 /** A member stalls or dies during a transfer that takes about six seconds. */
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import type { Group, JoinOptions } from 'tutti'
-import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 import { SMALL_WINDOW } from '../setup/world.js'
 import { SOAK } from '../tier.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'

@@ -1,9 +1,9 @@
 // @module-tag slow
 
 import type { Group } from 'tutti'
-import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { HeldRecords } from '../../src/runtime/held-records.js'
+import { Simulation } from '../setup/any-hosts.js'
 import { SMALL_WINDOW } from '../setup/world.js'
 import { allowWarnings, warningsOf } from '../warnings/warnings.js'
 

@@ -6,9 +6,6 @@ import { transactions } from 'tutti/transactions'
 import { describe, expect, test } from 'vitest'
 import { encodeValue, STATE } from '../../src/services/msgpack/index.js'
 import { membersOf, newWorld } from '../setup/world.js'
-import { allowWarnings } from '../warnings/warnings.js'
-
-allowWarnings('TUTTI_NO_SIZE')
 
 const LIST = { initial: () => [], apply: (list, item) => void list.push(item) }
 const MIB = 2 ** 20

@@ -1,7 +1,6 @@
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { type Group, type JoinOptions, openGroup } from 'tutti'
-import { Simulation } from 'tutti/sim'
 import { openBackup } from '../../src/log/backup/reader.js'
 import { restore } from '../../src/log/backup/restore.js'
 import { reform } from '../../src/log/reform.js'
@@ -10,6 +9,7 @@ import { judge } from '../../src/sim/cluster/checker.js'
 import { LOSS_CHECKERS, LossAuditor } from '../../src/sim/cluster/loss-auditor.js'
 import { SeededRandom } from '../../src/sim/random.js'
 import { SimFile } from '../../src/sim/sim-file.js'
+import { Simulation } from './any-hosts.js'
 
 const SERVER = { servers: 3, confirm: 'majority', failureTimeoutMs: 3_000, log: { dir: 'log' } } as const
 const CLIENT = { voter: false }

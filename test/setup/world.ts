@@ -1,8 +1,9 @@
 import { type Group, type JoinOptions, openGroup, type View, type Waiting } from 'tutti'
-import { Simulation, type SimulationOptions } from 'tutti/sim'
+import type { SimulationOptions } from 'tutti/sim'
 import type { ViewEvent } from '../../src/base/types.js'
 import type { CrashOptions } from '../../src/sim/simulation.js'
 import { guardedLogger } from '../warnings/warnings.js'
+import { Simulation } from './any-hosts.js'
 
 const GROUP = 'orders'
 

@@ -1,8 +1,8 @@
 import { leader } from 'tutti/leader'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
-import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 import { membersOf } from '../setup/world.js'
 
 test('sim.timeout aborts in simulated time, and withdraws a write that waits for a quorum', async () => {

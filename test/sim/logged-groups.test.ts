@@ -24,7 +24,7 @@ async function restartWithOrphan(hasMap: boolean): Promise<LoggedWorld> {
 }
 
 test.each([false, true])('replays and orphans are not violations (with a map: %s)', async hasMap => {
-  allowWarnings('TUTTI_MESSAGES_REMOVED', 'TUTTI_NO_SIZE')
+  allowWarnings('TUTTI_MESSAGES_REMOVED')
   expect((await restartWithOrphan(hasMap)).check()).toEqual([])
 })
 

@@ -1,7 +1,7 @@
 import type { Group } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
-import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { Simulation } from '../setup/any-hosts.js'
 import { allowWarnings } from '../warnings/warnings.js'
 
 allowWarnings('TUTTI_EXCLUDED', 'TUTTI_DEGRADED')

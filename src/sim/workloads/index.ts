@@ -3,6 +3,7 @@ import { backpressureWorkload } from './backpressure/run.js'
 import { type ByzantineWorkloadOptions, byzantineWorkload } from './byzantine/run.js'
 import { callsWorkload } from './calls/run.js'
 import { entriesWorkload } from './entries/run.js'
+import { lineagesWorkload } from './lineages/run.js'
 import { machinesWorkload } from './machines/run.js'
 import { messageWorkload } from './messages/campaign.js'
 import type { ScheduleOptions } from './messages/schedule.js'
@@ -23,6 +24,7 @@ export const WORKLOAD_OF = {
   state: stateWorkload,
   recovery: recoveryWorkload,
   outages: outagesWorkload,
+  lineages: lineagesWorkload,
   pods: podsWorkload,
   calls: callsWorkload,
   streams: streamsWorkload,

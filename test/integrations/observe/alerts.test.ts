@@ -1,8 +1,8 @@
 import type { Group, JoinOptions } from 'tutti'
-import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { metricsText } from '../../../src/integrations/observe/metrics.js'
 import { ReportCollector } from '../../../src/integrations/observe/overview.js'
+import { Simulation } from '../../setup/any-hosts.js'
 
 const SEATED = { servers: 3, log: { dir: 'log' }, failureTimeoutMs: 3_000 }
 

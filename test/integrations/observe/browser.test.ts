@@ -8,9 +8,9 @@ import type { AddressInfo } from 'node:net'
 import type { Browser } from 'playwright-core'
 import type { Group } from 'tutti'
 import { observePage } from 'tutti/observe'
-import { Simulation } from 'tutti/sim'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { hasBrowser, launchBrowser } from '../../browser.js'
+import { Simulation } from '../../setup/any-hosts.js'
 
 const PHONE = { width: 360, height: 640 }
 

@@ -1,10 +1,10 @@
 import type { Group, MemberReport } from 'tutti'
-import { Simulation } from 'tutti/sim'
 import { beforeEach, expect, test } from 'vitest'
 import { ViewHistory } from '../../../src/integrations/observe/view-history.js'
 import { tutti } from '../../../src/wire/generated/control.js'
 import { HEADER_BYTES } from '../../../src/wire/header.js'
 import { encodeReport, Surveyor } from '../../../src/wire/survey.js'
+import { Simulation } from '../../setup/any-hosts.js'
 import { membersOf } from '../../setup/world.js'
 
 let sim: Simulation

@@ -1,8 +1,8 @@
 import type { Waiting } from 'tutti'
-import { Simulation } from 'tutti/sim'
 import { transactions } from 'tutti/transactions'
 import { expect, test } from 'vitest'
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
+import { Simulation } from '../../setup/any-hosts.js'
 
 const IDLE = { prepare() {}, commit() {}, abort() {} }
 const never = () => new Promise<never>(() => {})

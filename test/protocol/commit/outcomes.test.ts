@@ -1,8 +1,8 @@
 import type { JoinOptions } from 'tutti'
-import { Simulation } from 'tutti/sim'
 import { HeuristicError, type Participant, type TransactionsOptions, transactions } from 'tutti/transactions'
 import { expect, test } from 'vitest'
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
+import { Simulation } from '../../setup/any-hosts.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
 allowWarnings('TUTTI_EXCLUDED')

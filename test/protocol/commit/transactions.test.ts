@@ -1,9 +1,9 @@
 import { pino } from 'pino'
 import type { JoinOptions } from 'tutti'
-import { Simulation } from 'tutti/sim'
 import { type Participant, type TransactionsOptions, transactions } from 'tutti/transactions'
 import { expect, test } from 'vitest'
 import { PROTOCOLS } from '../../../src/protocol/commit/decision.js'
+import { Simulation } from '../../setup/any-hosts.js'
 
 interface Part {
   readonly ms?: number

@@ -1,8 +1,9 @@
 import { type Group, type JoinOptions, openGroup } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
-import { Simulation, type SimulationOptions } from 'tutti/sim'
+import type { SimulationOptions } from 'tutti/sim'
 import { expect, test } from 'vitest'
 import { median } from '../../../bench/harness/figures.js'
+import { Simulation } from '../../setup/any-hosts.js'
 import { SOAK } from '../../tier.js'
 import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 
@@ -148,7 +149,6 @@ test('a member that was deaf for a while is not buried under its repairs', { tag
 test('a map reaches a joiner behind a port ten times slower, while the others keep writing', {
   tags: 'slow',
 }, async () => {
-  allowWarnings('TUTTI_NO_SIZE')
   const megabytes = SOAK ? 100 : 4
   const lan = new Lan()
   const { sim } = lan

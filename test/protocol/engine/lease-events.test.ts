@@ -1,5 +1,5 @@
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { Simulation } from '../../setup/any-hosts.js'
 import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 
 allowWarnings(...FAULT_WARNINGS)

@@ -1,5 +1,5 @@
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { Simulation } from '../../setup/any-hosts.js'
 import { membersOf, newWorld } from '../../setup/world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 

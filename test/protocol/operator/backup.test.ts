@@ -14,8 +14,6 @@ import { namesIn } from '../../setup/logged-world.js'
 import { NO_LOG, OperatedWorld } from '../../setup/operated-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
-allowWarnings('TUTTI_NO_SIZE')
-
 const secret = '5f0c8a1be4d7936250aa17c3e98b4d6f'
 const CHECKPOINTS: JoinOptions = { log: { dir: 'log', sync: 'never', checkpointBytes: 2_000 } }
 const SUM = { initial: () => 0, apply: (sum: number, more: number) => sum + more }

@@ -4,10 +4,8 @@ import { salvage } from '../../../src/log/salvage.js'
 import { logFilesOf, replaceFile } from '../../../src/sim/damage.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { LoggedWorld } from '../../setup/logged-world.js'
-import { allowWarnings } from '../../warnings/warnings.js'
 
 test('a salvaged map applies new writes although the records of its last ones are lost', async () => {
-  allowWarnings('TUTTI_NO_SIZE')
   const world = new LoggedWorld()
   const before = await world.spawn('a')
   const map = await world.openMap(before)

@@ -53,7 +53,6 @@ test.each([
 test('a program without `state` keeps the messages that follow a checkpoint, also through a witness', {
   tags: 'slow',
 }, async () => {
-  allowWarnings('TUTTI_NO_SIZE')
   const world = new SmallLogs()
   const a = await world.spawn('a', stateless)
   await world.spawn('w', { ...stateless, witness: true, logger: guardedLogger() })

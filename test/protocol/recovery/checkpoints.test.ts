@@ -5,7 +5,6 @@ import { allowWarnings } from '../../warnings/warnings.js'
 test('a joiner receives the changes of a map that was not open when the checkpoint was written', {
   tags: 'slow',
 }, async () => {
-  allowWarnings('TUTTI_NO_SIZE')
   const world = new LoggedWorld()
   let a = await world.spawn('a')
   for (let i = 0; i < 2; i++) {

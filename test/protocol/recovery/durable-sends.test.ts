@@ -6,8 +6,6 @@ import { describe, expect, test } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
-allowWarnings('TUTTI_NO_SIZE')
-
 test('a durable send reports the disks for which it waits', { tags: 'slow' }, async () => {
   const world = new LoggedWorld()
   const [a] = await world.startThree()

@@ -1,7 +1,7 @@
 // @module-tag slow
 
-import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { Simulation } from '../../setup/any-hosts.js'
 
 // With this jitter, a request for a confirmation sometimes overtakes the decision of its view.
 test.each([1, 2, 3, 4, 5, 6])('durable sends are confirmed while views change (seed %i)', async seed => {

@@ -1,6 +1,6 @@
 import { lock } from 'tutti/lock'
-import { Simulation } from 'tutti/sim'
 import { expect, test, vi } from 'vitest'
+import { Simulation } from '../../setup/any-hosts.js'
 
 test('a call that waits for a lock learns that a failed disk has stopped its member', async () => {
   const sim = new Simulation({ seed: 1 })

@@ -1,6 +1,6 @@
 import { TopicBus } from 'tutti/bus'
-import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { Simulation } from '../../setup/any-hosts.js'
 import { LoggedWorld } from '../../setup/logged-world.js'
 
 test.each([64, 300, 16_384])(

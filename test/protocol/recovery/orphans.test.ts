@@ -3,7 +3,7 @@ import { beforeEach, expect, test } from 'vitest'
 import { type Application, LoggedWorld } from '../../setup/logged-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
-allowWarnings('TUTTI_MESSAGES_REMOVED', 'TUTTI_NO_SIZE')
+allowWarnings('TUTTI_MESSAGES_REMOVED')
 
 let world: LoggedWorld
 let a: Application

@@ -100,7 +100,6 @@ describe('a member that re-forms a running group by mistake loses', () => {
   }
 
   test('if it has written nothing', async () => {
-    allowWarnings('TUTTI_NO_SIZE')
     const world = new LoggedWorld()
     await reformApart(world, await world.startThree())
   })

@@ -1,6 +1,6 @@
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { FIRST_SEQ } from '../../../src/wire/seqno.js'
+import { Simulation } from '../../setup/any-hosts.js'
 import { control } from '../hostile/forge.js'
 import { fifo, safe, total } from './orders.js'
 import { deliveriesOf, Story } from './story.js'

@@ -5,8 +5,6 @@ import { describe, expect, test } from 'vitest'
 import { World } from '../../setup/world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
-allowWarnings('TUTTI_NO_SIZE')
-
 /** With three voters: the core is abc, and the sections are abcd, efgh and ijkl. */
 const NAMES = [...'abcdefghijkl']
 

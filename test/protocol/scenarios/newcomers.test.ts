@@ -78,7 +78,7 @@ describe('a lone newcomer does not replace the state of a member', () => {
   })
 
   test('that was excluded with a map', async () => {
-    allowWarnings('TUTTI_EXCLUDED', 'TUTTI_NO_SIZE', 'TUTTI_STATE_DISCARDED')
+    allowWarnings('TUTTI_EXCLUDED', 'TUTTI_STATE_DISCARDED')
     const site = await ledger({ hasState: false })
     const [, map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
     await site.until(map.set('pears', 7))
@@ -97,7 +97,7 @@ describe('a lone newcomer does not replace the state of a member', () => {
 describe('an excluded member with state meets a group of two newcomers', { tags: 'slow' }, () => {
   /** b is excluded during a pause. Then a restarts, and founds a group with c. */
   async function replaceGroup(site: Site): Promise<void> {
-    allowWarnings('TUTTI_EXCLUDED', 'TUTTI_WAITING', 'TUTTI_NO_SIZE', 'TUTTI_STATE_DISCARDED')
+    allowWarnings('TUTTI_EXCLUDED', 'TUTTI_WAITING', 'TUTTI_STATE_DISCARDED')
     site.pause('b', 7_000)
     await site.run(2_500)
     site.kill('a')
@@ -127,7 +127,6 @@ describe('an excluded member with state meets a group of two newcomers', { tags:
     ['takes a map that they have changed', 'stock', 0],
   ])('it %s', async (_, changed, pears) => {
     const site = await ledger({ hasState: false })
-    allowWarnings('TUTTI_NO_SIZE')
     const [, map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
     await site.until(map.set('pears', 7))
     await replaceGroup(site)

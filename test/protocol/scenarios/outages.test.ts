@@ -11,7 +11,7 @@ import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 import { total } from './orders.js'
 import { Story, viewsOf } from './story.js'
 
-allowWarnings(...FAULT_WARNINGS, 'TUTTI_NO_SIZE')
+allowWarnings(...FAULT_WARNINGS)
 
 /** A world in which every member opens one map. */
 class Shop extends World {

@@ -1,9 +1,9 @@
 import { ReplicatedMap } from 'tutti/map'
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { PacketCensus } from '../../../src/sim/packet-census.js'
 import { HEADER_BYTES } from '../../../src/wire/header.js'
 import { PREFIX_BYTES } from '../../../src/wire/packer.js'
+import { Simulation } from '../../setup/any-hosts.js'
 import { withhold } from './withhold.js'
 
 const PEERS = { peers: ['10.0.0.1'] }

@@ -1,12 +1,10 @@
 import { text } from 'node:stream/consumers'
 import type { Group, GroupState, JoinOptions } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
-import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { Simulation } from '../../setup/any-hosts.js'
 import { World } from '../../setup/world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
-
-allowWarnings('TUTTI_NO_SIZE')
 
 /** What can happen between a joiner's first view and the moment at which its `join` resolves. */
 

@@ -6,7 +6,7 @@ import { LOCK_MACHINE } from '../../../src/services/machines/lock.js'
 import { membersOf, newWorld } from '../../setup/world.js'
 import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 
-allowWarnings(...FAULT_WARNINGS, 'TUTTI_NO_SIZE')
+allowWarnings(...FAULT_WARNINGS)
 afterEach(() => vi.restoreAllMocks())
 
 const range = length => Array.from({ length }, (_, i) => i)

@@ -1,8 +1,8 @@
 import { inspect } from 'node:util'
 import { TopicBus } from 'tutti/bus'
 import { ReplicatedMap } from 'tutti/map'
-import { Simulation } from 'tutti/sim'
 import { expect, test } from 'vitest'
+import { Simulation } from '../../setup/any-hosts.js'
 
 type Cart = { items: string[] } | undefined
 

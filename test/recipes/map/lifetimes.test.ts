@@ -1,8 +1,7 @@
 import { ReplicatedMap } from 'tutti/map'
-import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { Simulation } from '../../setup/any-hosts.js'
 import { follow, mapWorld } from '../../setup/maps.js'
-import { allowWarnings } from '../../warnings/warnings.js'
 
 const LOGS = { log: { dir: 'log' } }
 const DEPLOYMENTS = [
@@ -276,7 +275,6 @@ test('wrong lifetimes are refused', { tags: 'slow' }, async () => {
 })
 
 test('a witness that opens the map expires entries only if no server has it', { tags: 'slow' }, async () => {
-  allowWarnings('TUTTI_NO_SIZE')
   const { sim, a, b, c } = await mapWorld()
   const witness = await sim.join('orders', { name: 'w', witness: true })
   const map = await sim.until(ReplicatedMap.open(witness, 'data'))

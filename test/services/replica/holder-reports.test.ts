@@ -7,8 +7,6 @@ import { buildRelease, hasRelease } from '../../compat/release.js'
 import { World } from '../../setup/world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
-allowWarnings('TUTTI_NO_SIZE')
-
 async function groupOf(names: string, options: JoinOptions = {}): Promise<World> {
   const world = new World({ seed: 3 }, options)
   for (const name of names) await world.until(world.spawn(name))

@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../../setup/world.js'
 import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 
-allowWarnings(...FAULT_WARNINGS, 'TUTTI_NO_SIZE')
+allowWarnings(...FAULT_WARNINGS)
 
 let sim: Simulation
 beforeEach(() => {

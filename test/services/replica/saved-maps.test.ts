@@ -3,9 +3,6 @@ import { ReplicatedMap } from 'tutti/map'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { newWorld } from '../../setup/world.js'
-import { allowWarnings } from '../../warnings/warnings.js'
-
-allowWarnings('TUTTI_NO_SIZE')
 
 let sim: Simulation
 beforeEach(() => {

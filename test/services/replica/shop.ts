@@ -1,5 +1,5 @@
 import type { Group, JoinOptions, StateMachine } from 'tutti'
-import { Simulation } from 'tutti/sim'
+import { Simulation } from '../../setup/any-hosts.js'
 import { guardedLogger } from '../../warnings/warnings.js'
 
 export const LOGS = { log: { dir: 'log' } }

@@ -2,12 +2,12 @@ import { type Group, type JoinOptions, pack, type Waiting } from 'tutti'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
-import { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { Simulation } from '../../setup/any-hosts.js'
 import { byTier } from '../../tier.js'
 import { allowWarnings, guardedLogger } from '../../warnings/warnings.js'
 
-allowWarnings('TUTTI_NO_SIZE', 'TUTTI_STATE_LOST')
+allowWarnings('TUTTI_STATE_LOST')
 
 let sim: Simulation
 let warnings: string[]
