@@ -31,6 +31,7 @@ jobs:
           - shards
           - entries
           - machines
+          - lineages
           - backpressure
           - steady
           - byzantine

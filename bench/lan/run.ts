@@ -29,6 +29,8 @@ export async function runLan(options: LanRunOptions): Promise<LanResult & { read
       failureTimeoutMs: FAILURE_TIMEOUT_MS,
       waiting: ({ remedy }) => onNotice?.(`waiting: ${remedy}`),
       ...member,
+      // The log has nothing that could be lost.
+      quorumMin: member.quorumMin ?? (member.servers === undefined ? 1 : undefined),
       expect: 1,
       order: settings.order,
       meta: JSON.parse(JSON.stringify(settings)),

@@ -56,6 +56,7 @@ export function joinOptionsOf(scenario: LinkScenario, rank: number): JoinOptions
     expect: foundersOf(scenario),
     order,
     safe: scenario.isSafe,
+    quorumMin: 1,
     votersMax,
     secret: mode === 'sealed' ? 'the secret of a benchmark' : undefined,
   }

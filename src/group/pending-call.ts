@@ -49,8 +49,8 @@ const expectedBy = ({ expect, byzantine }: CheckedOptions, view: AgreedView): nu
   byzantine === undefined ? expect : Math.min(expect, view.members.length)
 
 /**
- * Whether `join` must wait for more members than this view has. It does not wait until the founders have exchanged their
- * data, because a member gives its `state` away only after its `join`.
+ * Whether `join` must wait for more members than this view has. It does not wait until the founders have exchanged
+ * their data, because a member gives its `state` away only after its `join`.
  */
 export const lacksMembers = (options: CheckedOptions, view: AgreedView): boolean =>
   headcount(view) < expectedBy(options, view) || (awaitsFounders(view) && !hasFounders(view))

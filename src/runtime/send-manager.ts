@@ -270,10 +270,14 @@ export class SendManager {
   }
 
   #holdsSafeSends(): boolean {
+    return this.#isInMinority() || this.#listener.holdsSafeSends()
+  }
+
+  #isInMinority(): boolean {
     const { view } = this.#context.engine
-    if (view === null) return false
-    if (view !== this.#confirming && mayConfirm(view)) this.#confirming = view
-    return view !== this.#confirming || this.#listener.holdsSafeSends()
+    if (view === this.#confirming || view === null) return false
+    if (mayConfirm(view)) this.#confirming = view
+    return view !== this.#confirming
   }
 
   #isUnreported(messageClass: number): boolean {

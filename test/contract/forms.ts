@@ -7,6 +7,8 @@ export interface Form {
   readonly apps: string
   /** The processes that run `tutti serve`. */
   readonly dedicated?: string
+  /** Its processes share one host, unless a test needs several. */
+  readonly isOneHost?: boolean
   optionsOf(name: string): JoinOptions
 }
 
@@ -15,7 +17,7 @@ const PRODUCTION = { servers: 3, log, confirm: 'majority', failureTimeoutMs: 3_0
 const KEYS = { a: 'a', b: 'b', c: 'c', d: 'd' }
 
 export const FORMS = {
-  default: { title: 'Default', apps: 'abc', optionsOf: () => ({}) },
+  default: { title: 'Default', apps: 'abc', isOneHost: true, optionsOf: () => ({}) },
   servers: { title: '`servers`', apps: 'abc', optionsOf: () => ({ servers: 3 }) },
   logs: { title: 'Logs', apps: 'abc', optionsOf: () => PRODUCTION },
   serve: {

@@ -15,6 +15,7 @@ const POSSIBLE_LOSS = reported('TUTTI_POSSIBLE_LOSS')
 const EXCLUDED = reported('TUTTI_EXCLUDED')
 const WAITS = reported('TUTTI_WAITING')
 const SLOW_READER = reported('TUTTI_SLOW_READER')
+const NO_SERVERS = refused('`servers`', 'ERR_TUTTI_OPTION')
 const NO_LOG = refused('the option `log`', 'ERR_TUTTI_OPTION')
 
 /** Whether the majority has all that anybody confirms while `separate` keeps c away from it. */
@@ -139,6 +140,7 @@ export const GUARANTEES: Row[] = [
   },
   {
     promise: 'A member whose network is down for a few seconds misses no message of `group.send`',
+    spansHosts: true,
     except: { default: EXCLUDED, servers: EXCLUDED, serve: EXCLUDED },
     async play(site) {
       await site.open()
@@ -152,6 +154,7 @@ export const GUARANTEES: Row[] = [
   },
   {
     promise: 'A member whose network is down for a few seconds misses no message of a channel',
+    spansHosts: true,
     except: { default: EXCLUDED, servers: EXCLUDED, logs: EXCLUDED, serve: EXCLUDED },
     async play(site) {
       const [a, b, c] = (await site.open()).map(group => group.channel('news', { receive: false }))
@@ -159,18 +162,19 @@ export const GUARANTEES: Row[] = [
       c.on('message', message => texts.push(message.text()))
       site.partition(['c'])
       await site.run(OUTAGE_MS)
-      await site.until(a.send('during', SAFE))
+      await site.until(a.send('during', { order: 'total' }))
       await site.untilWhole()
-      await site.until(b.send('after', SAFE))
+      await site.until(b.send('after', { order: 'total' }))
       await site.runUntil(() => texts.includes('after'))
       return equal(texts, ['during', 'after'])
     },
   },
   {
     promise: 'A member misses no message when its IP address changes',
+    spansHosts: true,
     async play(site) {
       await site.open()
-      const stop = site.keepSending('ac')
+      const stop = site.keepSending('ac', { order: 'total' })
       for (const name of site.on('c')) site.move(name)
       await site.run(2_000)
       await stop()
@@ -179,17 +183,20 @@ export const GUARANTEES: Row[] = [
   },
   {
     promise: 'Only one side of a network partition commits safe messages',
+    spansHosts: true,
+    except: { default: NO_SERVERS },
     play: site => confirmsOnOneSide(site, 'partition'),
   },
   {
     promise: 'Only one side commits, even if a firewall rejects packets so that the other side appears to have exited',
-    except: { default: POSSIBLE_LOSS },
+    spansHosts: true,
+    except: { default: NO_SERVERS },
     play: site => confirmsOnOneSide(site, 'reject'),
   },
   {
     promise: 'A lock has only one holder, even if a firewall rejects packets',
-    needs: 'locks',
-    except: { default: POSSIBLE_LOSS, byzantine: refused('`replicate`') },
+    spansHosts: true,
+    except: { default: NO_SERVERS, byzantine: refused('`replicate`') },
     async play(site) {
       const [a, , c] = await site.open()
       await site.each(group => lock(group, 'door', () => {}))
@@ -215,9 +222,11 @@ export const GUARANTEES: Row[] = [
   },
   {
     promise: 'A process that starts behind a partition does not create a second group',
-    except: { default: POSSIBLE_LOSS },
+    spansHosts: true,
+    except: { default: NO_SERVERS },
     async play(site) {
       await site.open()
+      await site.until(site.confirm('c', 'before'))
       site.kill('c')
       await site.until(site.confirm('a', 'of the group'))
       site.partition(site.on('c'))
@@ -231,19 +240,23 @@ export const GUARANTEES: Row[] = [
   },
   {
     promise: 'A majority that restarts behind a partition does not give a new message an `index` that was already used',
-    except: { default: POSSIBLE_LOSS, servers: POSSIBLE_LOSS },
+    spansHosts: true,
+    except: { default: NO_SERVERS },
     async play(site) {
       const [a] = await site.open()
       const [others, indexes] = [site.form.apps.slice(1), [] as number[]]
       a.once('message', ({ index }) => indexes.push(index!))
-      await site.until(site.confirm('a', 'before'))
+      await site.until(site.confirm('b', 'before'))
       await site.run(500)
       site.partition(site.on('a'))
       site.kill(others)
-      await site.until(site.boot(others))
-      site.groups.b.on('message', message => message.text() === 'after' && indexes.push(message.index!))
-      await site.until(site.confirm('b', 'after'))
+      const sending = site.boot(others).then(() => {
+        site.groups.b.on('message', message => message.text() === 'after' && indexes.push(message.index!))
+        return site.confirm('b', 'after')
+      })
+      await site.run(OUTAGE_MS)
       await site.untilWhole()
+      await site.until(sending)
       return indexes[1] > indexes[0]
     },
   },
@@ -254,13 +267,14 @@ export const GUARANTEES: Row[] = [
   },
   {
     promise: 'The last survivor still commits safe messages after all other hosts went silent, as in a power cut',
-    except: { default: WAITS, servers: WAITS, logs: WAITS, serve: WAITS, byzantine: WAITS },
+    spansHosts: true,
+    except: { default: NO_SERVERS, servers: WAITS, logs: WAITS, serve: WAITS, byzantine: WAITS },
     play: site => confirmsAlone(site, { isSilent: true }),
   },
   {
     promise: 'A paused member keeps its application state (the `state` option) while all others restart',
     needs: '`state` option',
-    except: { servers: POSSIBLE_LOSS, serve: refused('a map', 'ERR_TUTTI_OPTION') },
+    except: { serve: refused('a map', 'ERR_TUTTI_OPTION') },
     async play(site) {
       await site.open({ hasState: true })
       const others = site.form.apps.replace('c', '')
@@ -298,8 +312,7 @@ export const GUARANTEES: Row[] = [
       await site.until(call)
       await site.run(OUTAGE_MS)
       site.kill('ab')
-      await site.until(site.boot('ab').then(() => open('a')))
-      await site.run(2 * OUTAGE_MS)
+      await site.until(Promise.all([site.boot('ab').then(() => open('a')), site.sleep(2 * OUTAGE_MS)]))
       await site.untilWhole()
       return outcomes.includes('commit') && !outcomes.includes('abort')
     },

@@ -21,6 +21,8 @@ export interface Row {
   readonly promise: string
   /** The feature that a form refuses. The table names it where the promise itself does not make that obvious. */
   readonly needs?: string
+  /** It is about faults between hosts, so even the default form runs on several. */
+  readonly spansHosts?: true
   /** It holds in all other forms. */
   readonly except?: Partial<Record<FormName, Cell>>
   /** Returns whether the promise was kept. What every form must do, the scenario asserts itself. */

@@ -27,6 +27,7 @@ export class Site extends Simulation {
   constructor(form: Form, seed: number) {
     super({ seed })
     this.form = form
+    if (form.isOneHost) for (const name of form.apps.slice(1)) this.shareAddress(name, 'a')
   }
 
   get all(): Group[] {

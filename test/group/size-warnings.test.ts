@@ -1,6 +1,4 @@
 import type { JoinOptions } from 'tutti'
-import { lock } from 'tutti/lock'
-import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { World } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
@@ -41,27 +39,4 @@ describe('a group that outgrows its stated majority', { tags: 'slow' }, () => {
     await world.run(61_000)
     expect(warned(world, 'TUTTI_OUTGROWN')).toBe('')
   })
-})
-
-describe('a program without a stated size', () => {
-  test('is warned once, when its locks or maps span hosts', { tags: 'slow' }, async () => {
-    allowWarnings('TUTTI_NO_SIZE')
-    const world = await started('a', {})
-    const { groups } = world
-    await world.until(ReplicatedMap.open(groups.a, 'prices'))
-    expect(warned(world, 'TUTTI_NO_SIZE')).toBe('')
-    for (const name of 'bc') await world.add(name)
-    await world.until(lock(groups.b, 'billing', () => {}))
-    await world.until(ReplicatedMap.open(groups.a, 'stock'))
-    expect(warned(world, 'TUTTI_NO_SIZE')).toBe('ab')
-  })
-
-  test.each<JoinOptions>([{ servers: 2 }, { expect: 2 }, { quorumMin: 1 }, { partition: 'continue' }])(
-    'is not one with %j',
-    async options => {
-      const world = await started('ab', options)
-      await world.until(ReplicatedMap.open(world.groups.a, 'prices'))
-      expect(warned(world, 'TUTTI_NO_SIZE')).toBe('')
-    },
-  )
 })

@@ -233,7 +233,7 @@ describe('an export that fails', () => {
   describe('because the others have restarted without the backlog of a stalled member', () => {
     /** @param isTaken  the stream takes the backlog while c stalls */
     async function stall(isTaken = false) {
-      const start = (name: string) => sim.join('orders', { name, servers: 3, logger: guardedLogger() })
+      const start = (name: string) => sim.join('orders', { name, servers: 3, quorumMin: 2, logger: guardedLogger() })
       const groups = [...(await Promise.all([...'ab'].map(start))), await start('c')]
       const append: ExportStream['append'] = messages =>
         isTaken ? sim.sleep(1_500).then(() => stream.append(messages)) : new Promise(() => {})

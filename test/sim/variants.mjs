@@ -28,7 +28,11 @@ const FLAGS = {
 export const VARIANTS = Object.keys(FLAGS)
 
 /** By workload: the flags that it cannot take. */
-const IMPOSSIBLE = { byzantine: ['--voters-max', '--servers'], recovery: ['--no-logs'] }
+const IMPOSSIBLE = {
+  byzantine: ['--voters-max', '--servers'],
+  recovery: ['--no-logs'],
+  lineages: ['--logs', '--voters-max'],
+}
 
 /** The members of `recovery` always keep logs, so its variant `logs` would be the plain one. */
 export const isPossible = (workload, variant) =>

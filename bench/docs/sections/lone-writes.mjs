@@ -7,7 +7,7 @@ const MEMBERS = 9
 async function timesOf(seed, writes) {
   const sim = new Simulation({ seed, latencyMs: [0.05, 0.2] })
   const names = Array.from({ length: MEMBERS }, (_, i) => `m${i}`)
-  const groups = await Promise.all(names.map(name => sim.join('bench', { name, expect: MEMBERS })))
+  const groups = await Promise.all(names.map(name => sim.join('bench', { name, expect: MEMBERS, quorumMin: 1 })))
   const maps = await sim.until(Promise.all(groups.map(group => ReplicatedMap.open(group, 'map'))))
   await sim.run(1_000)
   sim.impair({ loss: 0.01 })

@@ -102,8 +102,10 @@ export class Scene {
     const { join, onJoined, ports: tamper } = this.#options
     this.enter(lane, 'joining')
     // The lane shows that a member waits, so it need not warn.
-    const options = { name: lane, waiting: () => {}, ...join?.(lane) }
-    this.#knowledge.set(lane, new MemberKnowledge(options.name ?? lane, options.order === 'causal'))
+    const own: JoinOptions = { name: lane, waiting: () => {}, ...join?.(lane) }
+    // The diagrams show the textbook's groups, which have no fixed size.
+    const options = { ...(own.byzantine === undefined && { quorumMin: 1 }), ...own, name: own.name ?? lane }
+    this.#knowledge.set(lane, new MemberKnowledge(options.name, options.order === 'causal'))
     this.#markKnowledge(lane)
     const created = (group: Group): void => void this.#processes.set(lane, { group, suppressed: 0 })
     const group = await this.sim.launch(lane, GROUP, options, (name, _, ports) =>

@@ -233,7 +233,28 @@ function afterBeacons(rules: MeetingRules, own: Partial<Meeting>, beacon: Meetin
   return choose(rules, s, seen, 6_000)
 }
 
+/** Two groups without a size have begun apart. Each may have strict state, and has changed it if it has a weight. */
+function checkTwoHosts(rules: MeetingRules): void {
+  const side = (origin: string, weight: number, quorumMin = 1) =>
+    ({ log: 'none', origin, forks: 0, weight, quorumMin, hasQuorum: true }) as Side
+  const act = (a: Side, b: Side, lineages: string, [ours, theirs]: (boolean | undefined)[], isFromThisHost = false) => {
+    const s = meeting(a, b, lineages)
+    const bound = (claim, hostBound) => ({ ...claim, substance: { ...claim.substance, hostBound } })
+    const facts = { isFromThisHost, ours: () => bound(s.ours(), ours), theirs: bound(s.theirs, theirs) }
+    return choose(rules, { ...s, ...facts }, sighted(), 0).act
+  }
+  for (const { x, y } of all({ x: [0, 1, 2], y: [0, 1, 2] })) {
+    const [a, b] = [side('x', x), side('y', y)]
+    demand(act(a, b, 'ab', [true, true]) === 'wait', 'the older host goes on', a, b)
+    demand(act(a, b, 'ba', [true, true]) === 'stop', 'the younger host stops', a, b)
+    demand(act(a, b, 'ba', [true, false]) !== 'stop', 'a stranger stops nobody', a, b)
+    demand(act(a, b, 'ba', [true, true], true) !== 'stop', 'two groups on one host merge', a, b)
+  }
+  demand(act(side('x', 1), side('y', 2, 2), 'ab', [true, undefined]) === 'stop', 'a group with a size discards nothing')
+}
+
 enumerate('two lineages', MEETING, rules => {
+  checkTwoHosts(rules)
   for (const { hasQuorum, view } of all({ hasQuorum: BOTH, view: [4, 5, 6] })) {
     const { act } = afterBeacons(rules, { hasQuorum }, { view })
     demand(act === (!hasQuorum && view > 5 ? 'start over' : 'wait'), 'only a member that is left behind rejoins', view)

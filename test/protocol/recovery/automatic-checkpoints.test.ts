@@ -9,10 +9,6 @@ allowWarnings('TUTTI_LOG_LARGE')
 const log = { dir: 'log', checkpointBytes: 3_000 }
 
 class SmallLogs extends LoggedWorld {
-  get logWarnings(): string[] {
-    return this.warnings.filter(line => !line.includes('TUTTI_NO_SIZE'))
-  }
-
   override async spawn(name: string, options: JoinOptions = {}): Promise<Application> {
     const application = await super.spawn(name, { log, ...options })
     await this.run(100)
@@ -47,7 +43,7 @@ test.each([
     expect(world.logBytes('a')).toBeLessThan(20_000)
   }
   expect((await world.openMap(await world.spawn('a', stateless))).get('n')).toBe(600)
-  expect(world.logWarnings).toEqual([])
+  expect(world.warnings).toEqual([])
 })
 
 test('a program without `state` keeps the messages that follow a checkpoint, also through a witness', {
@@ -59,7 +55,7 @@ test('a program without `state` keeps the messages that follow a checkpoint, als
   await world.count(a, 100)
   expect(world.sizes('a', '.state')).not.toEqual([])
   await world.fill(a)
-  expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_LARGE.*option `state`/)])
+  expect(world.warnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_LARGE.*option `state`/)])
   await world.until(a.group.leave())
   expect(a.texts).toHaveLength(150)
   for (const name of ['b', 'a']) expect((await world.spawn(name, stateless)).texts).toEqual(a.texts)
@@ -75,7 +71,7 @@ test('a state replaces its messages, and is carried over while only a map change
   world.cutPower('a')
   for (const name of ['a', 'b']) expect((await world.spawn(name)).texts).toEqual(a.texts)
   await world.spawn('c', stateless)
-  expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_REPLAY_INCOMPLETE/)])
+  expect(world.warnings).toEqual([expect.stringMatching(/^\w TUTTI_REPLAY_INCOMPLETE/)])
 })
 
 test('a large state is written again only when the log has grown by its size, also after a restart', async () => {
@@ -102,7 +98,7 @@ test('a program that has passed its own state is not asked for a snapshot, also 
   await world.until(a.group.leave())
   await world.fill(await world.spawn('a', { state }))
   expect(state.snapshot).not.toHaveBeenCalled()
-  expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_LARGE.* by [1-9]\d*\.\d kB .*more often/)])
+  expect(world.warnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_LARGE.* by [1-9]\d*\.\d kB .*more often/)])
 })
 
 test.each([
@@ -116,7 +112,7 @@ test.each([
   const a = await world.spawn('a', { state: { ...state, restore: () => {} } })
   await world.fill(a)
   await world.until(a.group.leave())
-  expect([...a.errors, ...world.logWarnings]).toEqual([expect.stringMatching(warning)])
+  expect([...a.errors, ...world.warnings]).toEqual([expect.stringMatching(warning)])
   expect((await world.spawn('a')).texts).toHaveLength(150)
 })
 
@@ -159,7 +155,7 @@ test.each(['automatic', 'manual'])(
       await world.until(other.send(1))
       if (mode === 'manual') await world.until(b.group.checkpoint())
     }
-    expect(world.logWarnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_PINNED.*dropState\("export sum"\)/)])
+    expect(world.warnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_PINNED.*dropState\("export sum"\)/)])
   },
 )
 
@@ -169,6 +165,6 @@ test('a state that only another member has open does not pin the log', { tags: '
   await world.spawn('b', stateless)
   const replica = await world.until(a.group.replicate('sum', { initial: () => 0, apply: (sum, n) => sum + n }))
   for (let i = 0; i < 200; i++) await world.until(replica.send(1))
-  expect(world.logWarnings).toEqual([])
+  expect(world.warnings).toEqual([])
   expect(world.sizes('b', '.state')).not.toEqual([])
 })

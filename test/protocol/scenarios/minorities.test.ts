@@ -45,7 +45,7 @@ describe('a minority of the servers', () => {
   test.each(['abc', 'abcde'])(
     'of %s holds safe sends back until a majority has returned, with its map',
     async names => {
-      const world = await servers(names)
+      const world = await servers(names, { isOneHost: true })
       const { c } = world.groups
       await world.until((await world.until(ReplicatedMap.open(c, 'stock'))).set('pears', 7))
       await world.keepOnly('c')
@@ -62,7 +62,7 @@ describe('a minority of the servers', () => {
   )
 
   test("refuses a safe offer, and emits 'drain' when it ends", async () => {
-    const world = await servers('abc')
+    const world = await servers('abc', { isOneHost: true })
     await world.keepOnly('c')
     const { c } = world.groups
     const offers = [c.offer('order', SAFE)]
@@ -173,7 +173,7 @@ describe('a minority of the servers', () => {
   })
 
   test('stays one when it grows to exactly half', async () => {
-    const world = await servers('abcd')
+    const world = await servers('abcd', { quorumMin: 3 })
     await world.keepOnly('d')
     await world.add('a')
     expect(await world.send('d')).toBe('waits')
@@ -186,7 +186,7 @@ describe('a minority of the servers', () => {
   })
 
   test('does not take in a stranded server that had a quorum later', async () => {
-    const world = await servers('abc')
+    const world = await servers('abc', { quorumMin: 2 })
     world.reject(['c'])
     await world.untilOne('c')
     expect(await world.send('b')).toBe('confirmed')

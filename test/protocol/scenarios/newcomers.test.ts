@@ -1,6 +1,7 @@
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { Site } from '../../contract/site.js'
+import { onAnyHosts } from '../../setup/any-hosts.js'
 import { allowWarnings, warningsOf } from '../../warnings/warnings.js'
 
 allowWarnings('TUTTI_POSSIBLE_LOSS')
@@ -12,7 +13,7 @@ async function warnings(): Promise<string[]> {
 
 /** a and b share a `state` with one confirmed order. */
 async function ledger({ seed = 1, hasState = true, ...options } = {}): Promise<Site> {
-  const site = new Site({ title: '', apps: 'ab', optionsOf: () => options }, seed)
+  const site = new Site({ title: '', apps: 'ab', optionsOf: () => onAnyHosts(options) }, seed)
   await site.open({ hasState })
   await site.until(site.confirm('a', 'order'))
   await site.run(100)

@@ -232,7 +232,7 @@ describe('if the dead voters may have gone on', () => {
     const writing = shop.maps.x.set('pears', 4).catch(() => {})
     await shop.run(4_000)
     expect(shop.waits.x.remedy).toMatch(/have exited, so start them again$/)
-    await shop.open('ab')
+    await shop.open('abc')
     await shop.until(writing)
   })
 
@@ -539,7 +539,7 @@ describe('in a merge', () => {
   })
 
   test('the changes of a majority outrank weight', async () => {
-    const shop = await stocked('abc', { servers: 3 })
+    const shop = await stocked('abc', { servers: 3, quorumMin: 2 })
     for (const name of 'bc') await shop.leave(name)
     const connect = shop.partition(['a'])
     await shop.open('bc')

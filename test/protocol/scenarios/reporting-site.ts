@@ -1,5 +1,6 @@
 import type { JoinOptions } from 'tutti'
 import { Site } from '../../contract/site.js'
+import { onAnyHosts } from '../../setup/any-hosts.js'
 
 export interface ReportingSite extends Site {
   /** The reports of losses so far, such as `b TUTTI_POSSIBLE_LOSS`. */
@@ -14,7 +15,7 @@ export function reportingSite(
 ): ReportingSite {
   const reports: string[] = []
   const optionsOf = (name: string): JoinOptions => ({
-    ...(typeof options === 'function' ? options(name) : options),
+    ...onAnyHosts(typeof options === 'function' ? options(name) : options),
     logger: {
       info() {},
       warn: ({ code }) => /LOS[ST]|DISCARDED|EXCLUDED|FATE_UNKNOWN/.test(code) && reports.push(`${name} ${code}`),

@@ -58,7 +58,7 @@ describe.each([true, false])('with peers: %s', peers => {
   })
 
   test('two new servers form a group if none is running', async () => {
-    const world = new World({ seed: 1, peers }, { servers: 3 })
+    const world = new World({ seed: 1, peers }, { servers: 2 })
     await world.add('x')
     void world.spawn('y')
     await world.run(40)

@@ -10,6 +10,8 @@ import { type ReportingSite, reportingSite } from './reporting-site.js'
 
 const seeds = (quick: number, full: number) => Array.from({ length: byTier(quick, full, 200) }, (_, i) => i + 1)
 const LOSS = 'TUTTI_POSSIBLE_LOSS'
+/** These servers have accepted that any two of them begin a lineage. */
+const ANY_MAJORITY = { servers: 3, quorumMin: 2 }
 
 /** The members share a `state` with one confirmed order. */
 async function ledger(apps: string, options: JoinOptions = {}, seed = 1): Promise<ReportingSite> {
@@ -22,7 +24,7 @@ async function ledger(apps: string, options: JoinOptions = {}, seed = 1): Promis
 
 describe('a replaced `state` is reported', () => {
   test.each(['excluded', 'merged'] as const)('at an excluded member that listens for %s', async event => {
-    const site = await ledger('abc', { servers: 3 })
+    const site = await ledger('abc', ANY_MAJORITY)
     site.groups.c.on(event, () => {})
     site.pause('c', 5_000)
     await site.run(2_000)
@@ -40,7 +42,7 @@ describe('a replaced `state` is reported', () => {
     'by the merge, at a member without a quorum that listens for %s',
     { tags: 'slow' },
     async (event, reports) => {
-      const site = await ledger('abc', { servers: 3 })
+      const site = await ledger('abc', ANY_MAJORITY)
       site.groups.c.on(event, () => {})
       site.partition(['c'])
       site.kill('ab')
@@ -105,8 +107,8 @@ describe('a member that returns to the survivor of a crash with the only copy of
   })
 })
 
-test('without logs, an excluded server and a restarted one continue without the writes of the third, and warn', async () => {
-  const site = reportingSite('abc', { servers: 3 })
+test('with quorumMin, an excluded server and a restarted one continue without the writes of the third, and warn', async () => {
+  const site = reportingSite('abc', ANY_MAJORITY)
   await site.open()
   const [stale, map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
   await site.until(map.set('plums', 1))

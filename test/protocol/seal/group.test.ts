@@ -24,10 +24,7 @@ class TappedWorld extends World {
   readonly #handlers = new Map<string, NetworkHandler>()
 
   override async spawn(name: string, options: JoinOptions = { secret: OLD }): Promise<Group> {
-    const logger = pino(
-      { level: 'warn' },
-      { write: line => line.includes('TUTTI_NO_SIZE') || this.logLines.push(`${name}: ${line}`) },
-    )
+    const logger = pino({ level: 'warn' }, { write: line => this.logLines.push(`${name}: ${line}`) })
     const open: typeof openGroup = (group, options, ports) => {
       const { network } = ports
       this.endpoints.set(name, network.endpoint)

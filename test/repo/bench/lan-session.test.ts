@@ -12,7 +12,8 @@ async function begunRun() {
     for (const session of sessions) session.abort(new Error('the test is over'))
     await sim.close()
   })
-  const join = (name: string, dir = name) => sim.join('lan', { name, order: 'total', meta: SETTINGS, log: { dir } })
+  const join = (name: string, dir = name) =>
+    sim.join('lan', { name, order: 'total', meta: SETTINGS, log: { dir }, quorumMin: 1 })
   async function takePart(group) {
     const notices: string[] = []
     const session = new LanSession(group, SETTINGS, { onNotice: text => notices.push(text) })

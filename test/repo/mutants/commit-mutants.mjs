@@ -123,7 +123,7 @@ export const commitMutants = [
   {
     name: 'commit: leaves the table to the members that open it (T13)',
     file: 'src/services/replica/built-in.ts',
-    find: 'isTable: true, announcesUse',
+    find: 'isTable: true,\n    announcesUse',
     replace: 'announcesUse',
     tests: OUTCOMES,
   },

@@ -24,8 +24,8 @@ export const contractMutants = [
   {
     name: 'contract: a misled half confirms what was in flight',
     file: 'src/wire/minority.ts',
-    find: 'next.minoritySince !== undefined) return false',
-    replace: 'false) return false',
+    find: 'next.lineage !== closing.lineage &&',
+    replace: 'false &&',
     tests: ['test/protocol/scenarios/minorities.test.ts'],
   },
   {
@@ -45,8 +45,8 @@ export const contractMutants = [
   {
     name: 'contract: survivors believe another host',
     file: 'src/protocol/membership/installed-view.ts',
-    find: 'this.quorumLoss.mayBeMisled',
-    replace: 'false',
+    find: 'const { mayBeMisled } = this.quorumLoss',
+    replace: 'const mayBeMisled = false',
     tests: ['test/protocol/scenarios/minorities.test.ts'],
   },
   {

@@ -10,6 +10,7 @@ import { deliveryMutants } from './delivery-mutants.mjs'
 import { diagramMutants } from './diagram-mutants.mjs'
 import { epochMutants } from './epoch-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
+import { founderMutants } from './founder-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
 import { hostMutants } from './host-mutants.mjs'
 import { leaveMutants } from './leave-mutants.mjs'
@@ -58,6 +59,7 @@ export const mutants = [
   ...viewMutants,
   ...shortPathMutants,
   ...followerMutants,
+  ...founderMutants,
   ...groupMutants,
   ...operatorMutants,
   ...diagramMutants,

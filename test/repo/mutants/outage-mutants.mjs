@@ -11,8 +11,8 @@ export const outageMutants = [
   mutant(
     'survivors keep their lineage',
     'src/protocol/membership/installed-view.ts',
-    'forSurvivors(decision.next, random)',
-    'decision.next',
+    'next: forSurvivors(',
+    'next: (next => next)(',
   ),
   mutant(
     'an excluded member trusts the cut of survivors',
@@ -60,7 +60,7 @@ export const outageMutants = [
   mutant(
     'writes before a former member is back',
     'src/services/replica/directory/directory-locator.ts',
-    "this.#formerMembers.areAwaited ? 'held' : ",
+    'awaitsFormer ||',
     '',
   ),
   mutant('confirms writes in a provisional lineage', 'src/services/replica/manager.ts', ' && agreed.expect === 0', ''),

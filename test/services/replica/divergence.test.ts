@@ -173,7 +173,7 @@ describe('copies that differ', { tags: 'slow' }, () => {
 })
 
 test('sync is no change, so an empty map still yields to a returning copy', async () => {
-  const { sim, join, groups, cutPower } = servers()
+  const { sim, join, groups, cutPower } = servers({ quorumMin: 2 })
   const open = name => join(name).then(group => sim.until(ReplicatedMap.open(group, 'sessions')))
   const [a, , c] = await Promise.all([...'abc'].map(open))
   await sim.until(a.set('ann', 1))

@@ -19,7 +19,7 @@ beforeEach(() => {
 })
 
 function start(name: string, options: JoinOptions = {}) {
-  const logger = guardedLogger(({ code }) => code !== 'TUTTI_NO_SIZE' && warnings.push(`${name} ${code}`))
+  const logger = guardedLogger(({ code }) => warnings.push(`${name} ${code}`))
   return sim.join('shop', { name, logger, waiting: waiting => waits.push(waiting), ...options })
 }
 const mapAt = (group: Group, name = 'prices') => sim.until(ReplicatedMap.open<unknown>(group, name))
@@ -303,9 +303,11 @@ test.each([
   await sim.until(Promise.all(servers.map(({ group }) => group.leave())))
   await sim.run(5_000)
   if (unheardMs > 0) void sim.sleep(unheardMs).then(sim.cut('client', 'a'))
-  const restarted = await sim.until(Promise.all([serve('a'), sim.sleep(gapMs).then(() => serve('b'))]))
+  const restarted = await sim.until(
+    Promise.all([serve('a'), ...['b', 'c'].map(name => sim.sleep(gapMs).then(() => serve(name)))]),
+  )
   await sim.run(2_000)
-  expect([...restarted.map(({ map }) => map.get('tea')), own.get('tea')]).toEqual([3, 3, 3])
+  expect([...restarted.map(({ map }) => map.get('tea')), own.get('tea')]).toEqual([3, 3, 3, 3])
 })
 
 test.each([0, 100, 200, 300, 400, 500])(

@@ -9,16 +9,16 @@ import { isAmong, type Knowledge, type ViewDraft } from './view-draft.js'
 export function withFounding(view: AgreedView, next: AgreedView, draft: ViewDraft, knowledge: Knowledge): AgreedView {
   if (foundersOf(next) === 0 || next.expect > 0) return next
   if (view.expect > 0) return hasAllData(view, next, draft, knowledge) ? next : { ...next, expect: foundersOf(next) }
-  // 1. A witness excludes a, the only holder of the application's state, which is paused. 2. b has restarted, and begins
-  // with an empty state. 3. a returns, and gets that state.
+  // 1. A witness excludes a, the only holder of the application's state, which is paused. 2. b has restarted, and
+  // begins with an empty state. 3. a returns, and gets that state.
   const beginsAnew = draft.elected !== undefined && draft.elected.role !== 'non-voter' && view.hasMessages
   return beginsAnew ? withFounders(next) : next
 }
 
 /**
- * It is not enough that a server is in the view: 1. a is admitted, and is paused before it has listed its states. 2. The
- * others exclude a, and write to an empty map. So the servers must have spent one view together, unless none of them
- * has a history.
+ * It is not enough that a server is in the view: 1. a is admitted, and is paused before it has listed its states.
+ * 2. The others exclude a, and write to an empty map. So the servers must have spent one view together, unless none of
+ * them has a history.
  */
 function hasAllData(view: AgreedView, next: AgreedView, draft: ViewDraft, { hasDirectory }: Knowledge): boolean {
   if (next.members.every(peer => !draft.profileOf(peer)?.confirmed?.token)) return true

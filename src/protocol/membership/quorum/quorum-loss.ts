@@ -227,8 +227,8 @@ export class QuorumLoss {
   /** How many processes it takes to continue. With fewer, the others could form a second group behind a partition. */
   get #needed(): number {
     const { view } = this.#context
-    if (foundersOf(view) > 0) return foundersOf(view)
     if (view.members.every((_, rank) => this.#isOnThisHost(rank))) return 1
+    if (foundersOf(view) > 0) return foundersOf(view)
     return view.quorumMin > 1 ? view.quorumMin : (view.servers ?? headcount(view))
   }
 

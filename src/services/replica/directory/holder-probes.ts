@@ -6,7 +6,7 @@ const PROBE_MS = 1_000
 
 /**
  * Probes the absent holders for which this member's copies wait. "Port unreachable" shows that a process has ended, and
- * its copy with it. A group that relies on its `servers` trusts only this host, because a firewall can answer for another.
+ * its copy with it. A group with `servers` trusts only this host, because a firewall can answer for another one.
  */
 export class HolderProbes {
   readonly #states: LocalStates

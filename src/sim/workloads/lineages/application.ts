@@ -19,7 +19,7 @@ export interface LineageStage extends RecordingStage<LineageObservation> {
 const OF_FAULTS = ['ERR_TUTTI_FATE_UNKNOWN', 'ERR_TUTTI_EXCLUDED']
 
 /** One server. It writes to its stores and takes a lock, and records each write that leaves one of its copies. */
-export class Writer extends RecordingApplication<LineageObservation, LineageStage> {
+export class StoreUser extends RecordingApplication<LineageObservation, LineageStage> {
   /** By store: the writes that this process has. */
   readonly #held: Record<Store, Set<number>> = { map: new Set(), state: new Set() }
   #map: ReplicatedMap<number> | undefined

@@ -4,8 +4,9 @@ import { WorkloadHistory } from '../../cluster/history.js'
 import { type ClusterOptions, namesOf } from '../../cluster/options.js'
 import { clusterWorkload } from '../../cluster/workload.js'
 import { SeededRandom } from '../../random.js'
+import { THIS_RELEASE } from '../../release.js'
 import type { Verdict, Workload } from '../../workload.js'
-import { type LineageStage, Writer } from './application.js'
+import { type LineageStage, StoreUser } from './application.js'
 import { LINEAGE_CHECKERS } from './checkers.js'
 import type { LineageObservation, LineageRecord, Store } from './history.js'
 
@@ -28,7 +29,7 @@ export function lineagesWorkload(options: ClusterOptions = {}): Workload {
 
 class LineagesRun {
   readonly #random: SeededRandom
-  readonly #cluster: SimCluster<Writer>
+  readonly #cluster: SimCluster<StoreUser>
   readonly #stage: LineageStage
   readonly #history: LineageRecord[] = []
   /** The processes that a firewall may have misled. They cannot report the writes that end with the others. */
@@ -52,7 +53,7 @@ class LineagesRun {
         group: 'app',
         hosts,
         network: { reusesPorts: true, latencyMs: random.chance(0.2) ? [2, 10] : [0.05, 0.5] },
-        run: process => new Writer(process, this.#stage),
+        run: process => new StoreUser(process, this.#stage),
       },
     )
   }
@@ -78,6 +79,7 @@ class LineagesRun {
     const cluster = this.#cluster
     await cluster.mustSettle()
     await this.#work(300)
+    await this.#upgrade()
     for (let step = 0; step < STEPS; step++) {
       this.#strike()
       cluster.losses.sides = this.#walledOff
@@ -90,6 +92,18 @@ class LineagesRun {
     await cluster.mustSettle({ calmMs: 300 })
     for (const { process, writes, mayCall } of cluster.applications)
       if (mayCall) this.#record(process.id, { type: 'final', writes })
+  }
+
+  /** The guarantee holds only among servers of this release, so the faults begin after a rolling upgrade. */
+  async #upgrade(): Promise<void> {
+    const cluster = this.#cluster
+    if (cluster.options.upgrade === false) return
+    for (const { host } of cluster.processes.filter(({ isOld }) => isOld)) {
+      cluster.crash([host])
+      cluster.start([host], THIS_RELEASE)
+      await this.#work(300)
+      await cluster.mustSettle({ calmMs: 300 })
+    }
   }
 
   #strike(): void {
