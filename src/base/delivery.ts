@@ -64,7 +64,7 @@ export interface ViewNumbers {
 
 /** @internal */
 type DeliveryHead = Pick<Delivery, 'type' | 'from' | 'order' | 'safe' | 'rank' | 'first'> &
-  Partial<Pick<Delivery, 'index' | 'isAssembled' | 'channel' | 'replay' | 'sharesPacket'>> & {
+  Partial<Pick<Delivery, 'index' | 'isAssembled' | 'channel' | 'check' | 'replay' | 'sharesPacket'>> & {
     readonly view: ViewNumbers
     readonly slab: Slab
     readonly packetsMax?: number | undefined
@@ -109,6 +109,8 @@ export class Delivery {
   readonly tokenBase: number
   /** @internal Tag of the channel to which the messages belong; 0: none. */
   readonly channel: number
+  /** @internal The check that the sender has given them (wire/channel-id.ts); 0: none. */
+  readonly check: number
   /** @internal The first message follows one of another channel in its packet. */
   readonly sharesPacket: boolean
   /** Whether the messages are replayed from this member's log. */
@@ -117,7 +119,7 @@ export class Delivery {
   /** @internal */
   constructor(head: DeliveryHead) {
     const { type, from, view, order, safe, index, rank, first, slab, packetsMax } = head
-    const { isAssembled = false, channel = 0, replay = false, sharesPacket = false } = head
+    const { isAssembled = false, channel = 0, check = 0, replay = false, sharesPacket = false } = head
     this.type = type
     this.from = from
     this.view = view.id
@@ -131,6 +133,7 @@ export class Delivery {
     this.#slab = slab
     this.isAssembled = isAssembled
     this.channel = channel
+    this.check = check
     this.replay = replay
     this.sharesPacket = sharesPacket
     this.#packetsMax = packetsMax ?? UNBOUNDED
@@ -175,10 +178,10 @@ export class Delivery {
   }
 
   /** @internal Whether the next messages of the view, which lie in `slab`, can belong to this delivery. */
-  mayAdd(rank: number, order: Order, safe: Safe, channel: number, slab: Slab): boolean {
+  mayAdd(rank: number, order: Order, safe: Safe, channel: number, check: number, slab: Slab): boolean {
     const isAlike = this.rank === rank && this.order === order && this.safe === safe && this.channel === channel
     // A new delivery costs less than growing this one.
-    return isAlike && this.#slab === slab && this.#packets < this.#packetsMax
+    return isAlike && this.check === check && this.#slab === slab && this.#packets < this.#packetsMax
   }
 
   /** @internal Removes all messages but the last `count`, because the application has read the others. */

@@ -1,6 +1,7 @@
 import { optionError } from '../base/errors.js'
 import type { LogPort, Ports } from '../base/ports.js'
 import { isDamage, withoutRemedy } from '../log/disk.js'
+import { CHECK_RUN_BYTES } from '../protocol/byzantine/block.js'
 import type { ByzantineSetup } from '../protocol/byzantine/consensus/agreement.js'
 import { ByzantineEngine } from '../protocol/byzantine/engine.js'
 import { removal } from '../protocol/byzantine/epochs/handover.js'
@@ -49,6 +50,7 @@ export async function openByzantineMode(options: CheckedOptions, ports: Ports): 
   }
   return {
     plainTag: byzantineTagOf(options.group),
+    channelBytes: CHECK_RUN_BYTES,
     mayLie: true,
     persisted: undefined,
     newEngine: (config, nowMs) => new ByzantineEngine(config, membership, nowMs),

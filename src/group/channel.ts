@@ -3,7 +3,7 @@ import { INSPECT, type Inspect, print } from '../base/inspect.js'
 import type { Member, View } from '../base/types.js'
 import { countDrop } from '../protocol/contract/counters.js'
 import { Discarder } from '../runtime/unread/discarder.js'
-import { channelTag } from '../wire/channel-tags.js'
+import { channelIdOf } from '../wire/channel-id.js'
 import type { Group } from './group.js'
 import type { ChannelEvents } from './listeners.js'
 import { type Messaging, Messenger } from './messenger.js'
@@ -35,7 +35,7 @@ export class Channel extends Messenger<ChannelEvents> {
 
   /** @internal Use `group.channel(name)`. */
   constructor(name: string, group: Group, messaging: Messaging, receive: boolean, closed: () => void) {
-    super(`${group.name}, channel ${name}`, channelTag(name))
+    super(`${group.name}, channel ${name}`, channelIdOf(name))
     this.name = name
     this.group = group
     this.receive = receive

@@ -1,9 +1,16 @@
 import { type DeliveredEvent, Delivery, type StateEvent } from '../base/delivery.js'
+import { type ChannelId, doChecksAgree } from '../wire/channel-id.js'
 import type { MemberContext } from './context.js'
 import type { EventQueue } from './event-queue.js'
 import type { ServiceRegistry } from './service-registry.js'
 import type { Transfer } from './transfer.js'
 import type { ReadAhead } from './unread/read-ahead.js'
+
+/** A channel that the application has open. */
+interface OpenChannel {
+  readonly id: ChannelId
+  readonly events: EventQueue
+}
 
 /**
  * Routes each view and message: to the group's queue, to that of a channel, to a service or to the transfer. The
@@ -13,6 +20,7 @@ import type { ReadAhead } from './unread/read-ahead.js'
 export class Dispatcher {
   readonly #context: MemberContext
   readonly #queues: ReadonlyMap<number, EventQueue>
+  readonly #channels: ReadonlyMap<number, OpenChannel>
   readonly #events: EventQueue
   readonly #readAhead: ReadAhead
   readonly #services: ServiceRegistry
@@ -23,16 +31,21 @@ export class Dispatcher {
    */
   readonly #relayed = new WeakSet<EventQueue>()
 
-  /** @param queues  by tag: of the group (0) and its open channels */
+  /**
+   * @param queues  by tag: of the group (0) and its open channels
+   * @param channels  by tag
+   */
   constructor(
     context: MemberContext,
     queues: ReadonlyMap<number, EventQueue>,
+    channels: ReadonlyMap<number, OpenChannel>,
     readAhead: ReadAhead,
     services: ServiceRegistry,
     transfer: Transfer,
   ) {
     this.#context = context
     this.#queues = queues
+    this.#channels = channels
     this.#events = queues.get(0)!
     this.#readAhead = readAhead
     this.#services = services
@@ -76,9 +89,10 @@ export class Dispatcher {
 
   /** Adds messages to their channel, behind the events that have come before them. */
   relay(delivery: Delivery): void {
-    const queue = this.#queues.get(delivery.channel)
-    // This member has not opened the channel.
-    if (queue === undefined) return this.#context.unread.consume(delivery)
+    const channel = this.#channels.get(delivery.channel)
+    const isOpen = channel !== undefined && doChecksAgree(channel.id.check, delivery.check)
+    if (!isOpen) return this.#context.unread.consume(delivery)
+    const queue = channel.events
     if (queue.discarder?.take(delivery)) return
     this.#readAhead.onQueued([delivery], queue)
     queue.push([delivery])

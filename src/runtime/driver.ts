@@ -168,8 +168,8 @@ export class Driver {
   }
 
   /** Submits a message for the group or for one member; see Engine. */
-  submit(data: Uint8Array, to: string | null, messageClass: number, lane: Lane): number {
-    const fate = this.#engine.submit(data, to, messageClass, lane)
+  submit(data: Uint8Array, to: string | null, messageClass: number, lane: Lane, check: number): number {
+    const fate = this.#engine.submit(data, to, messageClass, lane, check)
     if (lane === SERVICE || isSafeClass(messageClass) || (lane === PROTOCOL && to === null)) this.#isUrgent = true
     // Full trains leave before the end of the turn, so that receivers can begin to read them.
     if (this.#engine.outbox.mayLeaveEarly) this.#sendDatagrams()

@@ -70,7 +70,7 @@ export class SendManager {
   }
 
   /** Sends a message to the group without a promise. Returns false if the window is closed; `drained` follows. */
-  offer(data: Uint8Array, messageClass: number): boolean {
+  offer(data: Uint8Array, messageClass: number, check: number): boolean {
     if (this.toGroup.length > 0) {
       this.isOfferRefused = this.#isDrainDue = true
       return false
@@ -80,7 +80,7 @@ export class SendManager {
       this.isOfferRefused = this.#isOfferHeld = true
       return false
     }
-    const result = this.#context.driver.submit(data, null, messageClass, APPLICATION)
+    const result = this.#context.driver.submit(data, null, messageClass, APPLICATION, check)
     if (result === PENDING) this.toGroup.onPartialOffer()
     if (result === REFUSED) this.isOfferRefused = true
     else this.hasUnconfirmed = true
@@ -230,7 +230,7 @@ export class SendManager {
 
   #open(incarnation: string): SendQueue {
     const to = incarnation === TO_GROUP ? null : incarnation
-    const submit = (data: Uint8Array, messageClass: number, lane: Lane) => {
+    const submit = (data: Uint8Array, messageClass: number, lane: Lane, check: number) => {
       const { driver } = this.#context
       if (this.#context.lifecycle.isClosed) return 'refused'
       // The message may have been accepted for another lineage, or for none.
@@ -239,7 +239,9 @@ export class SendManager {
       // A joiner, which can end the minority, needs the messages of protocols.
       if (lane !== PROTOCOL && isSafeClass(messageClass) && this.#isInMinority()) return 'refused'
       const result =
-        lane === SERVICE && to === null && this.#isViewUnseen ? REFUSED : driver.submit(data, to, messageClass, lane)
+        lane === SERVICE && to === null && this.#isViewUnseen
+          ? REFUSED
+          : driver.submit(data, to, messageClass, lane, check)
       if (result !== REFUSED && lane === PROTOCOL) this.#controlSent++
       if (result === REFUSED || result === PENDING)
         this.#listener.onHeld(lane !== PROTOCOL || !this.#context.hasParking)

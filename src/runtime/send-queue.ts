@@ -23,12 +23,18 @@ export interface PendingSend {
 }
 
 interface Queued extends PendingSend {
+  readonly check: number
   /** Removes the listener from the signal. */
   readonly detach: () => void
 }
 
 /** Submits a message to the engine. An error means that it can never be sent. */
-type Submit = (data: Uint8Array, messageClass: number, lane: Lane) => 'refused' | 'taken' | 'pending' | TuttiError
+type Submit = (
+  data: Uint8Array,
+  messageClass: number,
+  lane: Lane,
+  check: number,
+) => 'refused' | 'taken' | 'pending' | TuttiError
 
 /**
  * The sends to one destination that wait for its window: first those of protocols, then all others in the order of the
@@ -78,23 +84,27 @@ export class SendQueue {
     return this.#partial.find(owner => owner !== null) ?? this.#control.first ?? this.#inOrder.first
   }
 
-  /** A safe message is settled when it is safe, any other one when it is accepted. */
+  /**
+   * A safe message is settled when it is safe, any other one when it is accepted.
+   * @param check  see `Engine.submit`
+   */
   send(
     data: Uint8Array,
     messageClass: number,
     signal: AbortSignal | undefined,
     traffic: Traffic = MESSAGE,
+    check = 0,
   ): Sent | Promise<Sent> {
     // Usually the window is open and no other send waits. A second promise would then cost as much as the message
     // itself.
     if (!isSafeClass(messageClass) && this.length === 0 && this.#partial.length === 0) {
-      const result = this.#submit(data, messageClass, traffic.lane)
+      const result = this.#submit(data, messageClass, traffic.lane, check)
       if (result instanceof TuttiError) throw result
       if (result === 'taken')
         return this.#onSent({ data, class: messageClass, traffic, resolve: NOTHING, reject: NOTHING })
       if (result === 'pending') {
         return new Promise((resolve, reject) => {
-          this.#partial.push({ data, class: messageClass, traffic, resolve, reject, detach: NOTHING })
+          this.#partial.push({ data, class: messageClass, check, traffic, resolve, reject, detach: NOTHING })
         })
       }
     }
@@ -108,7 +118,7 @@ export class SendQueue {
         // The next send may be in a lane that has room.
         queueMicrotask(() => this.pump())
       })
-      const waiting: Queued = { data, class: messageClass, traffic, resolve, reject, detach }
+      const waiting: Queued = { data, class: messageClass, check, traffic, resolve, reject, detach }
       line.push(waiting)
       if (traffic.isBounded) this.#bounded++
       this.pump()
@@ -116,9 +126,9 @@ export class SendQueue {
   }
 
   /** Submits a message that is not safe, without a promise. Returns false if it would have to wait. */
-  offer(data: Uint8Array, messageClass: number, lane: Lane): boolean {
+  offer(data: Uint8Array, messageClass: number, lane: Lane, check = 0): boolean {
     if (this.length > 0 || this.#partial.length > 0) return false
-    const result = this.#submit(data, messageClass, lane)
+    const result = this.#submit(data, messageClass, lane, check)
     if (result === 'pending') this.onPartialOffer()
     return result === 'taken' || result === 'pending'
   }
@@ -136,7 +146,7 @@ export class SendQueue {
     while (this.length > 0 && !this.#partial.some(owner => owner !== null)) {
       const line = this.#control.size > 0 ? this.#control : this.#inOrder
       const waiting = line.first!
-      const result = this.#submit(waiting.data, waiting.class, waiting.traffic.lane)
+      const result = this.#submit(waiting.data, waiting.class, waiting.traffic.lane, waiting.check)
       if (result === 'refused') break
       this.#onDequeued(waiting)
       line.shift()

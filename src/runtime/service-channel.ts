@@ -19,7 +19,12 @@ export interface MulticastOptions {
   readonly traffic: Traffic
 }
 
-/** The reserved channel of one service. Unlike the application, a service can still send while the member leaves. */
+/**
+ * The reserved channel of one service. Unlike the application, a service can still send while the member leaves.
+ *
+ * A reserved channel needs no check. So a message that has the tag of an application's channel in its payload can take
+ * that channel's `check` along. The send stream then leaves the check out if a receiver cannot read it.
+ */
 export class ServiceChannel {
   readonly tag: number
   readonly readAhead: ReadAhead
@@ -62,22 +67,28 @@ export class ServiceChannel {
   }
 
   /** Sends to all members in FIFO order. The message has no index, so no log keeps it. */
-  async multicastFifo(data: Uint8Array, traffic: Traffic, signal?: AbortSignal): Promise<unknown> {
+  async multicastFifo(data: Uint8Array, traffic: Traffic, signal?: AbortSignal, check = 0): Promise<unknown> {
     this.#context.lifecycle.checkOpen()
     const messageClass = this.#class + classOf('fifo', false)
-    return this.#sends.toGroup.send(bytesOf(data, this.payloadBytesMax), messageClass, signal, traffic)
+    return this.#sends.toGroup.send(bytesOf(data, this.payloadBytesMax), messageClass, signal, traffic, check)
   }
 
-  async tell(incarnation: string, data: Uint8Array, traffic: Traffic, signal?: AbortSignal): Promise<unknown> {
+  async tell(
+    incarnation: string,
+    data: Uint8Array,
+    traffic: Traffic,
+    signal?: AbortSignal,
+    check = 0,
+  ): Promise<unknown> {
     this.#context.lifecycle.checkOpen()
     throwIfAborted(signal)
     if (this.#context.member(incarnation) === undefined) throw notMember()
-    return this.#sends.to(incarnation).send(bytesOf(data, this.payloadBytesMax), this.#class, signal, traffic)
+    return this.#sends.to(incarnation).send(bytesOf(data, this.payloadBytesMax), this.#class, signal, traffic, check)
   }
 
   /** Like `tell`, without a promise. If it returns false, nothing is sent, and `tell` would wait or fail. */
-  offer(incarnation: string, data: Uint8Array, { lane }: Traffic): boolean {
-    return this.#sends.queueTo(incarnation)?.offer(data, this.#class, lane) ?? false
+  offer(incarnation: string, data: Uint8Array, { lane }: Traffic, check = 0): boolean {
+    return this.#sends.queueTo(incarnation)?.offer(data, this.#class, lane, check) ?? false
   }
 
   /**

@@ -105,9 +105,9 @@ export class ServiceRegistry {
         return void this.#deferred.push(delivery)
       }
       const message = reader.next()!
-      if (message.type === 'told') service.onTold(message)
+      if (message.type === 'told') service.onTold(message, delivery.check)
       else if (service.onMessage === undefined) channel.countMalformed()
-      else service.onMessage(message)
+      else service.onMessage(message, delivery.check)
     }
     channel.consume(delivery)
   }

@@ -6,13 +6,16 @@ import type { Pending } from './wait-monitor.js'
 /** A protocol on a reserved channel. It receives views and the channel's messages in their order of delivery. */
 export interface Service {
   onView?(event: ViewEvent): void
-  /** A multicast. Without this method, it counts as malformed. */
-  onMessage?(message: Message<'message'>): void
+  /**
+   * A multicast. Without this method, it counts as malformed.
+   * @param check  see `ServiceChannel`; 0: none
+   */
+  onMessage?(message: Message<'message'>, check: number): void
   /**
    * A direct message. It travels in a stream of its own, so it can overtake a view or a multicast that its sender has
    * already delivered. The service must then keep it until this member has caught up: see `EarlyMessages`.
    */
-  onTold(message: Message<'told'>): void
+  onTold(message: Message<'told'>, check: number): void
   /** Whether the next of these messages must return to `EventGate`, which has closed since they passed it. */
   defers?(delivery: Delivery): boolean
   /** `join` has resolved, and the application has had a turn to add its listeners. */

@@ -22,6 +22,7 @@ export const RESERVED_CHANNELS = [
   'tutti:byzantine-states',
   'tutti:calls',
   'tutti:checkpoints',
+  'tutti:checks',
   'tutti:commit',
   'tutti:durable',
   'tutti:history',

@@ -1,4 +1,5 @@
 import { NOT_REUSED, Slab, type SlabPool } from '../base/slab.js'
+import { CHECK_MARK, MARKED_CHECK_BYTES, readCheck } from './channel-id.js'
 import { SWITCH, SWITCH_BYTES } from './channel-tags.js'
 import { firstOf, lengthOf, NO_FIRST, readI32, readU32, writeU32 } from './header.js'
 import { PADDING, PREFIX_BYTES } from './packer.js'
@@ -87,6 +88,8 @@ export class Assembly {
 export class Fragments {
   /** A message continues in the next packet. */
   isPartial = false
+  /** The check of the messages that the sink is getting, or of the unfinished one; 0: none. */
+  check = 0
   readonly #rank: number
   readonly #messageBytesMax: number
   readonly #sink: DeliverySink
@@ -135,12 +138,20 @@ export class Fragments {
     }
     if (first === NO_FIRST) return end - i < PREFIX_BYTES || readI32(b, i) === PADDING
     if (first !== i - body) return false
+    this.check = 0
     for (;;) {
       i = this.#readWhole(slab, i, end, seq)
       if (end - i < PREFIX_BYTES || readI32(b, i) === PADDING) return true
+      if (b[i] === CHECK_MARK) {
+        if (end - i < MARKED_CHECK_BYTES) return false
+        this.check = readCheck(b, i + 1)
+        i += MARKED_CHECK_BYTES
+        continue
+      }
       if (b[i] !== SWITCH) return this.#beginSplit(b, i, end)
       if (this.#switches === null || end - i < SWITCH_BYTES) return false
       this.#switches.onSwitch(readU32(b, i + 1))
+      this.check = 0
       i += SWITCH_BYTES
     }
   }

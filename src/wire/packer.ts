@@ -1,4 +1,5 @@
 import { NOT_REUSED, type Slab, SlabPool } from '../base/slab.js'
+import { CHECK_MARK, MARKED_CHECK_BYTES, writeCheck } from './channel-id.js'
 import { SWITCH, SWITCH_BYTES, writeTag } from './channel-tags.js'
 import { BODY_CHECKED, copyHeader, finishHeader, finishPacket, HEADER_BYTES, NO_FIRST, writeHeader } from './header.js'
 import { TRAIN_BYTES_MAX, TRAIN_PACKETS_MAX } from './limits.js'
@@ -204,6 +205,14 @@ export class Packer {
     this.#bytes[this.#at] = SWITCH
     writeTag(this.#bytes, this.#at + 1, messageClass)
     this.#at += SWITCH_BYTES
+  }
+
+  /** Writes the check of the next messages. The caller has checked `room` for it and for a length. */
+  markCheck(check: number): void {
+    if (!this.#hasFirst) this.#markFirst()
+    this.#bytes[this.#at] = CHECK_MARK
+    writeCheck(this.#bytes, this.#at + 1, check)
+    this.#at += MARKED_CHECK_BYTES
   }
 
   #markFirst(): void {

@@ -2,7 +2,6 @@ import type { Channel } from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, expect, test } from 'vitest'
 import { listen, membersOf, newWorld } from '../setup/world.js'
-import { allowWarnings } from '../warnings/warnings.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -110,7 +109,6 @@ test('names of channels are checked', async () => {
 test('any number of channels can come and go, and messages of a closed one keep their channel', {
   tags: 'slow',
 }, async () => {
-  allowWarnings('TUTTI_MANY_CHANNELS')
   const [a, b] = await membersOf(sim, ['a', 'b'])
   const [old, fresh] = [log(b.channel('old')), log(b.channel('fresh'))]
   listen(a)

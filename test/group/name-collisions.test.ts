@@ -3,9 +3,8 @@ import { ReplicatedMap } from 'tutti/map'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { Observer } from '../../src/group/observer.js'
-import { channelTag, RESERVED_CHANNELS } from '../../src/wire/channel-tags.js'
 import { groupTagFor, nameCheckFor, withNameCheck } from '../../src/wire/group-name.js'
-import { allowWarnings, warningsOf } from '../warnings/warnings.js'
+import { allowWarnings } from '../warnings/warnings.js'
 
 const [FIRST, SECOND] = ['tenant-9822', 'tenant-97022']
 const namesIn = ({ view }: Group) =>
@@ -81,26 +80,5 @@ describe('two groups whose names have the same tag', () => {
       })
     await sim.run(500)
     expect(answered).toEqual([FIRST])
-  })
-})
-
-describe('channels', () => {
-  const COLLIDING = `room10486iHx room1006oLZz room1605CDZM room1043RozR room1189h1GQ room1262woWE room122380yI
-    room1007IT3z room1569VYYK room1059rdi2 room1009Giyo room1383GSSy room15569hEc room1302HTXZ room1661fJLt`.split(
-    /\s+/,
-  )
-
-  test('cannot have the hash of a reserved channel, even of one that this member does not use', async () => {
-    const group = await new Simulation({ seed: 1 }).join('orders', { name: 'a' })
-    expect(COLLIDING.map(channelTag)).toEqual(RESERVED_CHANNELS.map(channelTag))
-    for (const name of COLLIDING) expect(() => group.channel(name)).toThrow('have the same hash')
-  })
-
-  test('cause one warning once a member has opened more than 1,000 different ones', async () => {
-    const group = await new Simulation({ seed: 1 }).join('orders', { name: 'a' })
-    for (let i = 0; i < 2_000; i++) group.channel(`room:${i % 1_000}`).close()
-    expect(await warningsOf('TUTTI_MANY_CHANNELS')).toEqual([])
-    for (let i = 1_000; i < 2_100; i++) group.channel(`room:${i}`).close()
-    expect(await warningsOf('TUTTI_MANY_CHANNELS')).toEqual([expect.stringContaining('use topics')])
   })
 })

@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import {
+  checkOf,
   decodeBody,
   encodeBody,
   groupTag,
@@ -44,7 +45,7 @@ export interface GoldenChannels {
   readonly name: string
   readonly packetBytes: number
   readonly packets: readonly GoldenPacket[]
-  readonly messages: readonly { readonly channel: number; readonly data: Hex }[]
+  readonly messages: readonly { readonly channel: number; readonly check?: number; readonly data: Hex }[]
 }
 
 /** A packet of order runs. Each run places all packets of a rank up to a number. */
@@ -124,15 +125,19 @@ function stream(
   return { name, packetBytes: PACKET_BYTES, packets, messages: messages.map(toHex), ...(vector && { vector }) }
 }
 
-/** @param named  messages after the names of their channels; '': none */
+/** @param named  messages after the names of their channels; '': none. The third name is that of the check */
 function onChannels(
   name: string,
   from: Partial<Header>,
-  named: readonly (readonly [string, Uint8Array])[],
+  named: readonly (readonly [string, Uint8Array, string?])[],
 ): GoldenChannels {
   const start = { ...DATA_HEADER, ...from }
   // A channel's tag is the same hash of its name as a group's.
-  const messages = named.map(([channel, data]) => ({ channel: channel === '' ? 0 : groupTag(channel), data }))
+  const messages = named.map(([channel, data, checked]) => ({
+    channel: channel === '' ? 0 : groupTag(channel),
+    ...(checked && { check: checkOf(checked) }),
+    data,
+  }))
   const before = start.order === 1 ? vectorOf([]) : []
   const packets = packOnChannels(messages, PACKET_BYTES - 32, before).map(({ channel, first, bytes }, i) => {
     const header = { ...start, seq: (start.seq + i) >>> 0, first, flags: start.flags | (channel === 0 ? 0 : 8) }
@@ -142,7 +147,7 @@ function onChannels(
     name,
     packetBytes: PACKET_BYTES,
     packets,
-    messages: messages.map(({ channel, data }) => ({ channel, data: toHex(data) })),
+    messages: messages.map(({ data, ...id }) => ({ ...id, data: toHex(data) })),
   }
 }
 
@@ -169,6 +174,24 @@ function channels(): GoldenChannels[] {
     onChannels('a switch and a length that end their packet', {}, [
       ['', pattern(467)],
       ['chat', pattern(500)],
+    ]),
+    onChannels('a check for two messages, one after a switch, and none for the group', {}, [
+      ['chat', text('hi'), 'chat'],
+      ['chat', text('ho'), 'chat'],
+      ['news', text('extra'), 'news'],
+      ['', text('all')],
+    ]),
+    onChannels('a message that keeps its check, and a check at which `first` points', {}, [
+      ['chat', pattern(600), 'chat'],
+      ['chat', text('behind'), 'chat'],
+    ]),
+    onChannels('a check of 0 on a reserved channel', {}, [
+      ['tutti:streams', text('open'), 'chat'],
+      ['tutti:streams', text('data')],
+    ]),
+    onChannels('no room for a switch, a check and a length', {}, [
+      ['', pattern(461)],
+      ['chat', text(''), 'chat'],
     ]),
   ]
 }

@@ -2,6 +2,7 @@
  * A second implementation of the wire format, written from proto/wire.md alone and without code of src/. It is slow and
  * simple. If both implementations agree, they follow the document.
  */
+import { createHash } from 'node:crypto'
 import { fileURLToPath } from 'node:url'
 import protobuf from 'protobufjs'
 
@@ -133,20 +134,24 @@ export function pack(messages: readonly Uint8Array[], bodyBytes: number, before:
   return bodies
 }
 
+/** The check of a channel's name. */
+export const checkOf = (name: string): number => createHash('sha256').update(name).digest().readUIntBE(0, 6) || 1
+
 /** A message, and the tag of its channel; 0: none. */
 export interface Addressed {
   readonly channel: number
+  readonly check?: number
   readonly data: Uint8Array
 }
 
-/** The same as `pack` for messages on channels, with switches. A body whose `channel` is not 0 begins with that tag. */
+/** The same as `pack` for messages on channels, with switches and checks. A body begins with its `channel`, if any. */
 export function packOnChannels(
   messages: readonly Addressed[],
   bodyBytes: number,
   before: readonly number[] = [],
 ): (Body & { readonly channel: number })[] {
   const bodies: { channel: number; first: number; head: number; bytes: number[] }[] = []
-  let current = 0
+  let [current, currentCheck] = [0, 0]
   const room = () => (bodies.length === 0 ? 0 : bodyBytes - bodies.at(-1)!.bytes.length)
   const put = (...bytes: number[]) => bodies.at(-1)!.bytes.push(...bytes)
   const fill = () => {
@@ -158,15 +163,21 @@ export function packOnChannels(
     const bytes = [...before, ...(channel === 0 ? [] : u32(channel))]
     bodies.push({ channel, first: NONE, head: bytes.length, bytes })
     current = channel
+    currentCheck = 0
   }
-  for (const { channel, data } of messages) {
-    const head = channel === current ? 4 : 9
+  for (const { channel, check = 0, data } of messages) {
+    const head = (channel === current ? 4 : 9) + (check === (channel === current ? currentCheck : 0) ? 0 : 7)
     const needed = head + data.length
     if (room() < head || (needed > room() && needed <= bodyBytes && 3 * room() <= bodyBytes)) open(channel)
     const body = bodies.at(-1)!
     if (body.first === NONE) body.first = body.bytes.length - body.head
-    if (channel !== current) put(0x80, ...u32(channel))
+    if (channel !== current) {
+      put(0x80, ...u32(channel))
+      currentCheck = 0
+    }
+    if (check !== currentCheck) put(0x81, ...Buffer.from(check.toString(16).padStart(12, '0'), 'hex'))
     current = channel
+    currentCheck = check
     put(...u32(data.length))
     for (const byte of data) {
       if (room() === 0) open(channel)

@@ -1,6 +1,12 @@
 // A block holds consecutive messages of one sender, in runs: the channel's tag, the size of the rest, and each message
 // after its length. All three are 32-bit integers in network order.
+//
+// The check of a channel is a message of its own, on a reserved channel, before the channel's first run in the block.
+// Release 0.10 drops that message, but gives it an index as this release does. Any other form would make the block
+// malformed there. The members would then disagree on the history, and they have no view in which to agree on a feature.
 import { PREFIX_BYTES } from '../../base/message.js'
+import { CHECK_BYTES, readCheck, writeCheck } from '../../wire/channel-id.js'
+import { channelTag, type ReservedChannel, TAG_BYTES } from '../../wire/channel-tags.js'
 import { readU32, writeU32 } from '../../wire/header.js'
 
 const RUN_HEADER_BYTES = 8
@@ -10,6 +16,11 @@ const RUNS_MAX = 4_096
 const SPAN_BYTES = 4_096
 /** Only a block with a single message is larger. */
 export const BLOCK_BYTES = 1_024_000
+
+export const CHECKS = channelTag('tutti:checks' satisfies ReservedChannel)
+/** A message of that channel has a tag and its check. */
+const CHECK_MESSAGE_BYTES = TAG_BYTES + CHECK_BYTES
+export const CHECK_RUN_BYTES = RUN_HEADER_BYTES + PREFIX_BYTES + CHECK_MESSAGE_BYTES
 
 export const blockBytesMax = (messageBytesMax: number): number =>
   Math.max(BLOCK_BYTES, RUN_HEADER_BYTES + PREFIX_BYTES + messageBytesMax)
@@ -23,14 +34,35 @@ export class BlockWriter {
   #runAt = 0
   #runs = 0
   #channel = -1
+  /** The checks that the block has so far, by tag. */
+  #checks: Map<number, number> | undefined
 
   /** Copies a message. Returns false if the block would exceed `bytesMax`; the first message always fits. */
-  add(data: Uint8Array, channel: number, bytesMax: number): boolean {
+  add(data: Uint8Array, channel: number, bytesMax: number, check = 0): boolean {
+    const isNewCheck = check !== 0 && check !== this.#checks?.get(channel)
+    const runs = isNewCheck ? 2 : Number(channel !== this.#channel)
+    const before = isNewCheck ? CHECK_RUN_BYTES + RUN_HEADER_BYTES : runs * RUN_HEADER_BYTES
+    const end = this.length + before + PREFIX_BYTES + data.length
+    if (this.length > 0 && (end > bytesMax || this.#runs + runs > RUNS_MAX)) return false
+    if (end > this.#bytes.length) this.#grow(Math.max(end, Math.min(2 * end, BLOCK_BYTES)))
+    if (isNewCheck) this.#writeCheck(channel, check)
+    this.#write(data, channel)
+    return true
+  }
+
+  #writeCheck(channel: number, check: number): void {
+    const message = new Uint8Array(CHECK_MESSAGE_BYTES)
+    writeU32(message, 0, channel)
+    writeCheck(message, TAG_BYTES, check)
+    this.#write(message, CHECKS)
+    this.#checks ??= new Map()
+    this.#checks.set(channel, check)
+  }
+
+  #write(data: Uint8Array, channel: number): void {
     const isNewRun = channel !== this.#channel
     const at = this.length + (isNewRun ? RUN_HEADER_BYTES : 0)
     const end = at + PREFIX_BYTES + data.length
-    if (this.length > 0 && (end > bytesMax || (isNewRun && this.#runs === RUNS_MAX))) return false
-    if (end > this.#bytes.length) this.#grow(Math.max(end, Math.min(2 * end, BLOCK_BYTES)))
     const bytes = this.#bytes
     if (isNewRun) {
       this.#runAt = this.length
@@ -42,7 +74,6 @@ export class BlockWriter {
     writeU32(bytes, at, data.length)
     bytes.set(data, at + PREFIX_BYTES)
     this.length = end
-    return true
   }
 
   /** Returns the block, and begins the next one. */
@@ -51,6 +82,7 @@ export class BlockWriter {
     const bytes = this.#bytes
     this.length = this.#runs = 0
     this.#channel = -1
+    this.#checks = undefined
     if (length < 0.9 * bytes.length) return bytes.slice(0, length)
     this.#bytes = allocate(Math.min(bytes.length, BLOCK_BYTES))
     return bytes.subarray(0, length)
@@ -65,6 +97,8 @@ export class BlockWriter {
 
 export interface ChannelRun {
   readonly channel: number
+  /** 0: none. */
+  readonly check: number
   readonly count: number
   /** The start, the end and the number of messages of each span. */
   readonly spans: readonly number[]
@@ -73,11 +107,12 @@ export interface ChannelRun {
 /** Returns null if the block is malformed. It then has no messages, at any member. */
 export function readBlock(block: Uint8Array, messageBytesMax: number): ChannelRun[] | null {
   const runs: ChannelRun[] = []
+  const checks = new Map<number, number>()
   for (let at = 0; at < block.length;) {
     const begin = at + RUN_HEADER_BYTES
     if (begin > block.length || runs.length === RUNS_MAX) return null
     const end = begin + readU32(block, at + 4)
-    const run = end > begin && end <= block.length ? readRun(block, begin, end, messageBytesMax) : null
+    const run = end > begin && end <= block.length ? readRun(block, begin, end, messageBytesMax, checks) : null
     if (run === null) return null
     runs.push(run)
     at = end
@@ -85,7 +120,15 @@ export function readBlock(block: Uint8Array, messageBytesMax: number): ChannelRu
   return runs
 }
 
-function readRun(block: Uint8Array, begin: number, end: number, messageBytesMax: number): ChannelRun | null {
+/** @param checks  the checks that the block has so far, by tag. A run of checks adds to them */
+function readRun(
+  block: Uint8Array,
+  begin: number,
+  end: number,
+  messageBytesMax: number,
+  checks: Map<number, number>,
+): ChannelRun | null {
+  const channel = readU32(block, begin - RUN_HEADER_BYTES)
   const spans: number[] = []
   let count = 0
   for (let at = begin; at < end;) {
@@ -95,9 +138,11 @@ function readRun(block: Uint8Array, begin: number, end: number, messageBytesMax:
       const length = readU32(block, at)
       at += PREFIX_BYTES + length
       if (at > end || length > messageBytesMax) return null
+      if (channel === CHECKS && length === CHECK_MESSAGE_BYTES)
+        checks.set(readU32(block, at - length), readCheck(block, at - CHECK_BYTES))
       count++
     }
     spans.push(spanAt, at, count - before)
   }
-  return { channel: readU32(block, begin - RUN_HEADER_BYTES), count, spans }
+  return { channel, check: checks.get(channel) ?? 0, count, spans }
 }

@@ -186,8 +186,10 @@ export class ByzantineEngine implements MemberEngine {
     if (!this.#isClosed) this.#receiver.receive(datagram, from, this.#epoch, nowMs)
   }
 
-  submit(data: Uint8Array, _to: string | null, messageClass: number, lane?: Lane): number {
-    if (this.#blockSender.add(data, tagOfClass(messageClass), this.#epoch.limits.blockBytes, lane !== PROTOCOL)) {
+  submit(data: Uint8Array, _to: string | null, messageClass: number, lane?: Lane, check?: number): number {
+    if (
+      this.#blockSender.add(data, tagOfClass(messageClass), this.#epoch.limits.blockBytes, lane !== PROTOCOL, check)
+    ) {
       this.counters.messagesOut++
       return TAKEN
     }

@@ -7,6 +7,7 @@ import type { EngineConfig } from '../contract/config.js'
 import { type Counters, countDrop } from '../contract/counters.js'
 import type { Outbox } from '../contract/outbox.js'
 import { viewEvent } from '../view/published.js'
+import { CHECKS } from './block.js'
 import { certifiesLevel } from './epochs/upgrade.js'
 import type { CheckpointPosition } from './messages.js'
 import { epochOf } from './roster.js'
@@ -121,12 +122,12 @@ export class BatchPublisher {
   #deliver({ decision, blocks, runs, position }: ParsedEntry, decided: number, source: BatchSource): void {
     const total = runs.flat().reduce((sum, run) => sum + (run?.count ?? 0), 0)
     let index = position.index - total + 1
-    this.#counters.messagesIn += total
     for (const [i, { sender }] of decision.batch.claims.entries()) {
       if (runs[i] === null) countDrop(this.#counters, 'message')
       const block = { bytes: blocks[i].length, unread: 0 }
       const slab = new Slab(blocks[i], null)
-      for (const { channel, count, spans } of runs[i] ?? []) {
+      for (const { channel, check, count, spans } of runs[i] ?? []) {
+        if (channel !== CHECKS) this.#counters.messagesIn += count
         const delivery = new Delivery({
           type: 'messages',
           from: this.#members[sender],
@@ -139,6 +140,7 @@ export class BatchPublisher {
           slab,
           packetsMax: spans.length / 3,
           channel,
+          check,
           replay: source === 'log',
         })
         for (let at = 0; at < spans.length; at += 3) delivery.add(decided, spans[at], spans[at + 1], spans[at + 2])

@@ -13,6 +13,7 @@ import { APPLICATION, type Lane } from '../multicast/lane.js'
 import type { RoundTrip } from '../multicast/round-trip.js'
 import { DIRECT_WINDOW_BYTES, DirectStream, streamTag } from '../view/direct-stream.js'
 import type { Environment } from '../view/environment.js'
+import type { StreamReader } from '../view/reader.js'
 import { laggingReadersOf, sendLimitOf } from '../view/send-limit.js'
 
 export interface DirectStreamsOptions extends Environment {
@@ -216,7 +217,7 @@ export class DirectStreams {
    * Delivers a message to this member itself, which needs a window but no stream. Returns false if the window is closed
    * or there is no view.
    */
-  sendToSelf(data: Uint8Array, messageClass: number, lane: Lane): boolean {
+  sendToSelf(data: Uint8Array, messageClass: number, lane: Lane, check: number): boolean {
     if (this.#view === null) return false
     if (lane === APPLICATION && this.#unreadSelfBytes >= DIRECT_WINDOW_BYTES) {
       this.#isSelfAwaited = true
@@ -227,7 +228,8 @@ export class DirectStreams {
     const bytes = new Uint8Array(PREFIX_BYTES + data.length)
     writeU32(bytes, 0, data.length)
     bytes.set(data, PREFIX_BYTES)
-    this.#deliver(this.#options.self, 1, 0, new Slab(bytes, null), 0, bytes.length, false, tagOfClass(messageClass))
+    const reading = { channel: tagOfClass(messageClass), check, hasSwitched: false }
+    this.#deliver(this.#options.self, 1, 0, new Slab(bytes, null), 0, bytes.length, false, reading)
     return true
   }
 
@@ -241,22 +243,12 @@ export class DirectStreams {
         const { reader } = stream.incoming
         const last = outbox.deliveries.at(-1)
         const isNext = last instanceof Delivery && this.#unread.get(last) === stream
-        if (isNext && last.mayAdd(last.rank, 'fifo', false, reader.channel, slab)) {
+        if (isNext && last.mayAdd(last.rank, 'fifo', false, reader.channel, reader.check, slab)) {
           counters.messagesIn += count
           return last.add(seq, offset, end, count)
         }
         reader.onDelivered(seq)
-        const delivery = this.#deliver(
-          peer,
-          count,
-          seq,
-          slab,
-          offset,
-          end,
-          isAssembled,
-          reader.channel,
-          reader.hasSwitched,
-        )
+        const delivery = this.#deliver(peer, count, seq, slab, offset, end, isAssembled, reader)
         this.#unread.set(delivery, stream)
       },
     })
@@ -271,8 +263,7 @@ export class DirectStreams {
     offset: number,
     end: number,
     isAssembled: boolean,
-    channel: number,
-    sharesPacket = false,
+    { channel, check, hasSwitched }: Pick<StreamReader, 'channel' | 'check' | 'hasSwitched'>,
   ): Delivery {
     const { counters, outbox } = this.#options
     const { id, members } = this.#published
@@ -290,7 +281,8 @@ export class DirectStreams {
       slab,
       isAssembled,
       channel,
-      sharesPacket,
+      check,
+      sharesPacket: hasSwitched,
     })
     delivery.add(seq, offset, end, count)
     outbox.deliveries.push(delivery)

@@ -1,3 +1,4 @@
+import type { ChannelId } from '../../wire/channel-id.js'
 import { tutti } from '../../wire/generated/control.js'
 
 export const CALLS_CHANNEL = 'tutti:calls'
@@ -29,6 +30,17 @@ export function decode(bytes: Uint8Array): Payload {
     return {}
   }
 }
+
+/** A list of channels as a payload has it. The group itself needs no check. */
+export const listsOf = (ids: readonly ChannelId[]): { tags: number[]; checks: number[] } => ({
+  tags: ids.map(({ tag }) => tag),
+  checks: ids.some(({ check }) => check !== 0) ? ids.map(({ check }) => check) : [],
+})
+
+export const idsOf = (tags: readonly number[], checks: readonly number[]): ChannelId[] =>
+  tags.map((tag, i) => ({ tag, check: checks[i] ?? 0 }))
+
+export const channelOf = ({ channel: tag, check }: RequestPayload): ChannelId => ({ tag, check })
 
 /** protobuf.js gives an absent field of bytes as an empty array. */
 export const bufferOf = (data: Uint8Array): Buffer => (Buffer.isBuffer(data) ? data : Buffer.from(data))

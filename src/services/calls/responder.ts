@@ -5,8 +5,9 @@ import type { Member } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import { bytesOf } from '../../runtime/send-options.js'
+import type { ChannelId } from '../../wire/channel-id.js'
 import { frames, type HandlerFrame } from './nesting.js'
-import { AnswerStatus, bufferOf, type RequestPayload } from './payload.js'
+import { AnswerStatus, bufferOf, idsOf, type RequestPayload } from './payload.js'
 import { type CallHandler, CallRequest } from './types.js'
 
 /**
@@ -41,6 +42,7 @@ interface Job {
 export class CallResponder {
   /** Resolves when this member is in the electorate. */
   readonly opened = Promise.withResolvers<void>()
+  readonly channel: ChannelId
   readonly #handler: CallHandler
   readonly #scope = new AsyncScope()
   readonly #events: EventQueue
@@ -54,7 +56,8 @@ export class CallResponder {
   #isPolling = false
   #stalledMs = 0
 
-  constructor(handler: CallHandler, events: EventQueue, host: ResponderHost) {
+  constructor(channel: ChannelId, handler: CallHandler, events: EventQueue, host: ResponderHost) {
+    this.channel = channel
     this.#handler = handler
     this.#events = events
     this.#host = host
@@ -108,8 +111,8 @@ export class CallResponder {
 
   /** A synchronous handler finishes within this call, so that the next request also runs exactly at its place. */
   #start(job: Job): void {
-    const { ancestors, channel } = job.payload
-    const frame: HandlerFrame = { member: this.#host, channels: [...ancestors, channel] }
+    const { ancestors, ancestorChecks } = job.payload
+    const frame: HandlerFrame = { member: this.#host, channels: [...idsOf(ancestors, ancestorChecks), this.channel] }
     const finish = (status: AnswerStatus, data: Uint8Array): void => {
       frame.channels = []
       this.#running = undefined
@@ -163,7 +166,7 @@ export class CallResponder {
       this.#stalledMs = isStalled ? this.#stalledMs + POLL_MS : 0
       if (this.#stalledMs >= READER_STUCK_MS) {
         this.#stalledMs = 0
-        this.#host.onReaderStuck(this.#jobs[0].payload.channel)
+        this.#host.onReaderStuck(this.channel.tag)
       }
       this.#run()
     })

@@ -1,10 +1,11 @@
 import type { Member, ViewEvent } from '../../base/types.js'
+import { type ChannelId, isSameChannel } from '../../wire/channel-id.js'
 
 /** Which members answer on which channels, as of the last delivered message. */
 export class CallRoster {
   #members: readonly Member[] = []
-  /** Tags by incarnation. Members that were in the group before this one have no entry until they send their list. */
-  readonly #channels = new Map<string, readonly number[]>()
+  /** By incarnation. Members that were in the group before this one have no entry until they send their list. */
+  readonly #channels = new Map<string, readonly ChannelId[]>()
 
   install({ view, change }: ViewEvent, self: string): void {
     this.#members = view.members
@@ -17,7 +18,7 @@ export class CallRoster {
     for (const { incarnation } of change.joined) this.set(incarnation, [])
   }
 
-  set(incarnation: string, channels: readonly number[]): void {
+  set(incarnation: string, channels: readonly ChannelId[]): void {
     this.#channels.set(incarnation, channels)
   }
 
@@ -26,11 +27,11 @@ export class CallRoster {
     return this.#members.filter(({ incarnation }) => !this.#channels.has(incarnation))
   }
 
-  answers(incarnation: string, tag: number): boolean {
-    return this.#channels.get(incarnation)?.includes(tag) ?? false
+  answers(incarnation: string, id: ChannelId): boolean {
+    return this.#channels.get(incarnation)?.some(each => isSameChannel(each, id)) ?? false
   }
 
-  electorate(tag: number): Member[] {
-    return this.#members.filter(({ incarnation }) => this.answers(incarnation, tag))
+  electorate(id: ChannelId): Member[] {
+    return this.#members.filter(({ incarnation }) => this.answers(incarnation, id))
   }
 }

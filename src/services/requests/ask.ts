@@ -3,6 +3,7 @@ import type { Message } from '../../base/delivery.js'
 import { TuttiError } from '../../base/errors.js'
 import type { Member } from '../../base/types.js'
 import type { Waiting } from '../../runtime/wait-monitor.js'
+import type { ChannelId } from '../../wire/channel-id.js'
 import { OPEN_REQUESTS_MAX } from './limit.js'
 import { FOR_CHANNEL, HEADER_BYTES, NO_LISTENER, REPLY } from './messages.js'
 import type { OutgoingRequests } from './outgoing.js'
@@ -16,8 +17,8 @@ import { type Callee, RequestTarget } from './target.js'
 export class ChannelTarget extends RequestTarget {
   readonly tally: RequestTally
 
-  constructor(callee: Callee, tag: number, tally: RequestTally) {
-    super(callee, FOR_CHANNEL, tag)
+  constructor(callee: Callee, { tag, check }: ChannelId, tally: RequestTally) {
+    super(callee, FOR_CHANNEL, tag, check)
     this.tally = tally
   }
 }

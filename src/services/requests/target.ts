@@ -75,6 +75,8 @@ export abstract class RequestTarget {
   readonly callee: Callee
   readonly kind: typeof FOR_CHANNEL | typeof FOR_RESPONDER
   readonly address: number
+  /** The check of the channel; 0: none. */
+  readonly check: number
   readonly penalty = new Penalty()
   readonly waste = new WasteCounter()
   /** The signal that has aborted the last wasted request. */
@@ -88,10 +90,11 @@ export abstract class RequestTarget {
   #openWithoutRun = 0
   #openByRun: WeakMap<ListenerRun, number> | undefined
 
-  constructor(callee: Callee, kind: RequestTarget['kind'], address: number) {
+  constructor(callee: Callee, kind: RequestTarget['kind'], address: number, check = 0) {
     this.callee = callee
     this.kind = kind
     this.address = address
+    this.check = check
   }
 
   abstract get tally(): RequestTally

@@ -3,14 +3,13 @@ import type { Member } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL } from '../../runtime/traffic.js'
+import { type ChannelId, isSameChannel } from '../../wire/channel-id.js'
 import { encode, type StreamPart, type StreamReport } from './messages.js'
 import { unpackMeta } from './meta.js'
 import { GroupReadStream } from './read-stream.js'
 
-/**
- * Passes a stream to the listeners of the group (0) or of the channel with that tag. Returns false if there is none.
- */
-export type EmitStream = (tag: number, stream: GroupReadStream) => boolean
+/** Passes a stream to the listeners of the group or of a channel. Returns false if there is none. */
+export type EmitStream = (id: ChannelId, stream: GroupReadStream) => boolean
 
 /** The streams that other members send to this one. */
 export class InboundStreams {
@@ -28,10 +27,10 @@ export class InboundStreams {
     this.#emit = emit
   }
 
-  onPart(from: Member, part: StreamPart): void {
+  onPart(from: Member, part: StreamPart, check: number): void {
     const key = `${from.incarnation} ${part[1]}`
     const stream = this.#open.get(key)
-    if (part[0] === 'open') return stream ? this.#channel.countMalformed() : this.#begin(key, from, part)
+    if (part[0] === 'open') return stream ? this.#channel.countMalformed() : this.#begin(key, from, part, check)
     // This member has joined later, or has discarded the stream.
     if (stream === undefined) return
     if (part[0] !== 'data') this.#open.delete(key)
@@ -57,13 +56,19 @@ export class InboundStreams {
 
   /**
    * Fails the streams that are incomplete.
-   * @param tag  if given, fails only the streams of this channel
+   * @param channel  if given, fails only the streams of this channel
    */
-  fail(error: TuttiError, tag?: number): void {
-    for (const stream of this.#open.values()) if (tag === undefined || stream.tag === tag) this.#fail(stream, error)
+  fail(error: TuttiError, channel?: ChannelId): void {
+    for (const stream of this.#open.values())
+      if (channel === undefined || isSameChannel(stream.channel, channel)) this.#fail(stream, error)
   }
 
-  #begin(key: string, from: Member, [, id, tag, windowBytes, metaBytes]: StreamPart & ['open', ...unknown[]]): void {
+  #begin(
+    key: string,
+    from: Member,
+    [, id, tag, windowBytes, metaBytes]: StreamPart & ['open', ...unknown[]],
+    check: number,
+  ): void {
     const report = (report: StreamReport): void => {
       if (report[0] !== 'read') this.#open.delete(key)
       this.#report(from, report)
@@ -76,7 +81,7 @@ export class InboundStreams {
     const onUnheardError = (error: TuttiError) => this.#context.reporter.alert(error)
     const stream = new GroupReadStream(from, meta, {
       id,
-      tag,
+      channel: { tag, check },
       windowBytes,
       clock: this.#context.clock,
       report,
@@ -88,7 +93,7 @@ export class InboundStreams {
   }
 
   #offer(stream: GroupReadStream): void {
-    if (!stream.destroyed && !this.#emit(stream.tag, stream)) stream.destroy()
+    if (!stream.destroyed && !this.#emit(stream.channel, stream)) stream.destroy()
   }
 
   #fail(stream: GroupReadStream, error: TuttiError): void {

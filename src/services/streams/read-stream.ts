@@ -3,6 +3,7 @@ import { AsyncScope } from '../../base/async-scope.js'
 import { messageOf, optionError, TuttiError } from '../../base/errors.js'
 import type { ClockPort } from '../../base/ports.js'
 import type { Member } from '../../base/types.js'
+import type { ChannelId } from '../../wire/channel-id.js'
 import { REPORTS_PER_WINDOW, type StreamReport } from './messages.js'
 import type { StreamMeta } from './meta.js'
 
@@ -14,8 +15,7 @@ const REPORT_MS = 500
 /** @internal What a reader needs of its member. */
 export interface ReaderLink {
   readonly id: number
-  /** The channel's tag, or 0 for the group itself. */
-  readonly tag: number
+  readonly channel: ChannelId
   readonly windowBytes: number
   readonly clock: ClockPort
   report(report: StreamReport): void
@@ -76,8 +76,8 @@ export class GroupReadStream extends Readable {
   }
 
   /** @internal */
-  get tag(): number {
-    return this.#link.tag
+  get channel(): ChannelId {
+    return this.#link.channel
   }
 
   /** @internal Returns false if the sender has broken the protocol. */

@@ -3,6 +3,7 @@ import { aborted, onAbort } from '../../base/async.js'
 import { AsyncScope } from '../../base/async-scope.js'
 import { messageOf } from '../../base/errors.js'
 import type { Member } from '../../base/types.js'
+import type { ChannelId } from '../../wire/channel-id.js'
 import { REPORTS_PER_WINDOW, type StreamPart, type StreamReport } from './messages.js'
 import type { StreamMeta } from './meta.js'
 import { Receivers, type StreamReceiver } from './receivers.js'
@@ -21,8 +22,7 @@ type Done = (error?: Error | null) => void
 /** @internal What a writer needs of its member. */
 export interface WriterLink {
   readonly id: number
-  /** The channel's tag, or 0 for the group itself. */
-  readonly tag: number
+  readonly channel: ChannelId
   readonly windowBytes: number
   /** Largest chunk that fits into a message. */
   readonly chunkBytesMax: number
@@ -75,8 +75,8 @@ export class GroupWriteStream extends Writable {
   }
 
   /** @internal */
-  get tag(): number {
-    return this.#link.tag
+  get channel(): ChannelId {
+    return this.#link.channel
   }
 
   /** @internal The receivers for which the writer waits now. */

@@ -7,6 +7,7 @@ import { unpack } from '../../services/msgpack/index.js'
 import { REPLICAS_CHANNEL } from '../../services/replica/messages.js'
 import { toHex } from '../../wire/bytes.js'
 import { addVector, behindVector } from '../../wire/causal-vector.js'
+import { CHECK_MARK, MARKED_CHECK_BYTES } from '../../wire/channel-id.js'
 import { channelTag, SWITCH, SWITCH_BYTES, TAG_BYTES } from '../../wire/channel-tags.js'
 import { type Control, ControlReader } from '../../wire/control-codec.js'
 import type { tutti } from '../../wire/generated/control.js'
@@ -238,6 +239,10 @@ function messagesIn(packet: Uint8Array): Framed[] {
   at += (hasChannel ? TAG_BYTES : 0) + firstOf(packet, 0)
   const messages: Framed[] = []
   while (at + LENGTH_BYTES <= packet.length) {
+    if (packet[at] === CHECK_MARK) {
+      at += MARKED_CHECK_BYTES
+      continue
+    }
     if (packet[at] === SWITCH) {
       channel = readU32(packet, at + 1)
       at += SWITCH_BYTES

@@ -3,7 +3,7 @@ import { verifyProof } from 'tutti'
 import { SeededRandom } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { openSignatures } from '../../../src/node/crypto/signatures.js'
-import { BlockWriter, readBlock } from '../../../src/protocol/byzantine/block.js'
+import { BLOCK_BYTES, BlockWriter, CHECKS, readBlock } from '../../../src/protocol/byzantine/block.js'
 import { type ByzantineFrame, FRAME } from '../../../src/protocol/byzantine/messages.js'
 import { digestOf, MEMBERS_MAX } from '../../../src/protocol/byzantine/roster.js'
 import { Ledger } from '../../../src/protocol/byzantine/storage/ledger.js'
@@ -83,6 +83,51 @@ describe('wire format', () => {
     ])
     expect(readBlock(block, 0)).toBeNull()
     expect([...block.keys()].filter(end => readBlock(block.subarray(0, end), 1) !== null)).toEqual([0, 18])
+  })
+
+  test('a block has the check of a channel once, and again when it changes', () => {
+    const writer = new BlockWriter()
+    const add = (channel: number, check: number) => writer.add(Uint8Array.of(0xab), channel, 1_000, check)
+    const runsOf = (block: Uint8Array) => readBlock(block, 10)!.map(({ channel, check }) => [channel, check])
+    for (const [channel, check] of [
+      [7, 9],
+      [0, 0],
+      [7, 9],
+      [7, 8],
+    ])
+      add(channel, check)
+    expect(runsOf(writer.take())).toEqual([
+      [CHECKS, 0],
+      [7, 9],
+      [0, 0],
+      [7, 9],
+      [CHECKS, 0],
+      [7, 8],
+    ])
+    add(7, 8)
+    const block = writer.take()
+    expect(block.toHex()).toBe(
+      '659d0880 0000000e 0000000a 00000007 000000000008 00000007 00000005 00000001 ab'.replaceAll(' ', ''),
+    )
+  })
+
+  test('checks count towards the size and the runs of a block', () => {
+    const [small, long] = [new BlockWriter(), new BlockWriter()]
+    expect([69, 69, 70].map((bytesMax, i) => small.add(Uint8Array.of(1), 7, bytesMax, i === 0 ? 1 : 2))).toEqual([
+      true,
+      false,
+      true,
+    ])
+    long.add(new Uint8Array(0), 0, BLOCK_BYTES)
+    for (let channel = 1; long.add(new Uint8Array(0), channel, BLOCK_BYTES, 1); channel++);
+    expect(readBlock(long.take(), 10)).toHaveLength(4_095)
+  })
+
+  test('a check of another size has no effect, so that all releases deliver its block', () => {
+    const writer = new BlockWriter()
+    writer.add(Uint8Array.of(0, 0, 0, 7, 1, 1, 1, 1, 1), CHECKS, 1_000)
+    writer.add(Uint8Array.of(0xab), 7, 1_000)
+    expect(readBlock(writer.take(), 10)!.at(-1)).toMatchObject({ channel: 7, check: 0, count: 1 })
   })
 
   test('the largest proposal fits the smallest packets', () => {

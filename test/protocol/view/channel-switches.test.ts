@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { Slab, SlabPool } from '../../../src/base/slab.js'
 import { Throttle } from '../../../src/protocol/congestion/throttle.js'
 import { Outbox } from '../../../src/protocol/contract/outbox.js'
+import { APPLICATION } from '../../../src/protocol/multicast/lane.js'
 import { CausalStamp } from '../../../src/protocol/view/causal-stamp.js'
 import { StreamReader } from '../../../src/protocol/view/reader.js'
 import { SendStream, TAKEN } from '../../../src/protocol/view/send-stream.js'
@@ -16,7 +17,7 @@ import { byTier } from '../../tier.js'
 import { fromHex, readGolden, toHex } from '../../wire/golden.js'
 import { groupTag, KINDS, packet } from '../../wire/reference.js'
 
-/** A `SendStream` writes packets with switches, and a `Reader` reads them. */
+/** A `SendStream` writes packets with switches and checks, and a `Reader` reads them. */
 
 const PACKET_BYTES = 512
 const CAPACITY = 4_096
@@ -25,13 +26,14 @@ const FRAME = { kind: DATA, groupTag: 1, tag: 1, rank: 0, packetBytes: PACKET_BY
 interface Sent {
   /** 0: none. */
   readonly channel: number
+  readonly check?: number
   /** Order and safety, as in a message class. */
   readonly way: number
   readonly text: string
 }
 
 /** The packets of one turn. */
-function write(messages: readonly Sent[], { isScarce = false, frame = FRAME } = {}): Uint8Array[] {
+function write(messages: readonly Sent[], { isScarce = false, frame = FRAME, writesChecks = true } = {}): Uint8Array[] {
   const outbox = new Outbox()
   const throttle = new Throttle(null)
   throttle.isBandwidthLimited = isScarce
@@ -42,8 +44,16 @@ function write(messages: readonly Sent[], { isScarce = false, frame = FRAME } = 
     { onClosed: () => {}, lastConsumed: () => FIRST_SEQ },
     new CausalStamp({ delivered: new Float64Array(1), deliveredCount: 0 }, 0),
   )
-  for (const { channel, way, text } of messages)
-    expect(out.submit(Buffer.from(text, 'latin1'), way + (channel && classOfChannel(channel)))).toBe(TAKEN)
+  out.writesChecks = writesChecks
+  for (const { channel, check, way, text } of messages) {
+    const message = [
+      Buffer.from(text, 'latin1'),
+      way + (channel && classOfChannel(channel)),
+      APPLICATION,
+      check,
+    ] as const
+    if (!out.append(...message)) expect(out.submit(...message)).toBe(TAKEN)
+  }
   out.closePacket()
   out.emit()
   // Cuts each train as the kernel does.
@@ -57,7 +67,7 @@ function write(messages: readonly Sent[], { isScarce = false, frame = FRAME } = 
 /** @param slabBytes  of the assembly */
 function read(packets: readonly Uint8Array[], { slabBytes = 65_536 } = {}) {
   // Read at the end: a later copy must not overwrite an earlier message.
-  const found: { channel: number; way: number; bytes: Buffer }[] = []
+  const found: { channel: number; check: number; way: number; bytes: Buffer }[] = []
   const assembly = new Assembly(new SlabPool(slabBytes, 4, bytes => new Uint8Array(bytes)))
   let way = 0
   const reader: StreamReader = new StreamReader(
@@ -67,7 +77,12 @@ function read(packets: readonly Uint8Array[], { slabBytes = 65_536 } = {}) {
         reader.onDelivered(seq)
         for (let i = 0; i < count; i++) {
           const length = readU32(bytes, offset)
-          found.push({ channel: reader.channel, way, bytes: Buffer.from(bytes.buffer, offset + 4, length) })
+          found.push({
+            channel: reader.channel,
+            check: reader.check,
+            way,
+            bytes: Buffer.from(bytes.buffer, offset + 4, length),
+          })
           offset += 4 + length
         }
         expect(offset).toBe(end)
@@ -80,7 +95,7 @@ function read(packets: readonly Uint8Array[], { slabBytes = 65_536 } = {}) {
     reader.upTo = plus(FIRST_SEQ, i)
     return reader.read(orderOf(bytes, 0), new Slab(bytes, null), 0, reader.upTo)
   })
-  const messages: Sent[] = found.map(({ channel, way, bytes }) => ({ channel, way, text: bytes.toString('latin1') }))
+  const messages: Sent[] = found.map(({ bytes, ...rest }) => ({ ...rest, text: bytes.toString('latin1') }))
   return { messages, malformed: verdicts.filter(isSound => !isSound).length, reader }
 }
 
@@ -94,18 +109,22 @@ const runs = fc.record({
     fc.tuple(
       fc.constantFrom(0, 1, 0x80000000, 0xffffffff),
       fc.oneof({ weight: 4, arbitrary: fc.nat(60) }, fc.integer({ min: 455, max: 485 }), fc.nat(3_000)),
+      fc.constantFrom(0, 0, 1, 2 ** 48 - 1),
     ),
     { maxLength: 40, size: 'max' },
   ),
 })
-/** The texts have the bytes of a switch and of padding. */
-const anyMessages: fc.Arbitrary<Sent[]> = fc
-  .array(runs, { minLength: 1, maxLength: 3 })
-  .map(all =>
-    all.flatMap(({ way, sizes }) =>
-      sizes.map(([channel, length], i) => ({ channel, way, text: `\x80${i}\xff`.repeat(length).slice(0, length) })),
-    ),
-  )
+/** The texts have the bytes of a switch, of a check and of padding. */
+const anyMessages: fc.Arbitrary<Sent[]> = fc.array(runs, { minLength: 1, maxLength: 3 }).map(all =>
+  all.flatMap(({ way, sizes }) =>
+    sizes.map(([channel, length, check], i) => ({
+      channel,
+      check,
+      way,
+      text: `\x80${i}\x81\xff`.repeat(length).slice(0, length),
+    })),
+  ),
+)
 const RUNS = { seed: 1, numRuns: byTier(150, 1_000) }
 
 describe('messages on any channels', () => {
@@ -122,6 +141,13 @@ describe('messages on any channels', () => {
     expect(packets.length).toBeLessThanOrEqual(Math.ceil((1_000 * 29) / (PACKET_BYTES - HEADER_BYTES - 12)))
     expect(packets.slice(0, -1).filter(({ length }) => length < PACKET_BYTES)).toEqual([])
   })
+
+  test('cost seven bytes more in a packet for their check, unless a receiver cannot read it', () => {
+    const plain = inTurn(10, 1, 20).map(each => ({ ...each, channel: 7 }))
+    const checked = plain.map(each => ({ ...each, check: 9 }))
+    expect(write(checked)[0].length).toBe(write(plain)[0].length + 7)
+    expect(write(checked, { writesChecks: false })).toEqual(write(plain))
+  })
 })
 
 test('a packet is consumed with the last of its thousands of deliveries', () => {
@@ -135,8 +161,9 @@ test('a packet is consumed with the last of its thousands of deliveries', () => 
 
 describe.each(readGolden().channels)('vector: $name', ({ packets, packetBytes, messages }) => {
   const { kind, group, tag, rank, flags, order = FIFO } = packets[0].header
-  const sent = messages.map(({ channel, data }) => ({
+  const sent = messages.map(({ channel, check = 0, data }) => ({
     channel,
+    check,
     way: order,
     text: Buffer.from(fromHex(data)).toString('latin1'),
   }))
@@ -162,7 +189,11 @@ describe('malformed bodies', () => {
 
   test('a switch that its packet cuts off, or that begins with another byte, is malformed', () => {
     expect(outcome([...A, ...TO_7.slice(0, 4)])).toEqual([[0], 1])
-    expect(outcome([...A, 0x81, ...TO_7.slice(1), ...A])).toEqual([[0], 1])
+    expect(outcome([...A, 0x82, ...TO_7.slice(1), ...A])).toEqual([[0], 1])
+  })
+
+  test('a check that its packet cuts off is malformed', () => {
+    expect(outcome([...A, 0x81, 0, 0, 0, 0, 7])).toEqual([[0], 1])
   })
 
   test('a switch without a message has no effect', () => {
@@ -170,7 +201,7 @@ describe('malformed bodies', () => {
   })
 
   test('damaged packets are read alike, however the memory of a member is laid out', { tags: 'slow' }, async () => {
-    const damage = fc.array(fc.tuple(fc.nat(), fc.nat(), fc.constantFrom(0, 1, 0x80, 0xff)), { maxLength: 30 })
+    const damage = fc.array(fc.tuple(fc.nat(), fc.nat(), fc.constantFrom(0, 1, 0x80, 0x81, 0xff)), { maxLength: 30 })
     const property = fc.property(anyMessages, damage, (messages, changes) => {
       const packets = write(messages, { isScarce: true })
       fc.pre(packets.length > 0)

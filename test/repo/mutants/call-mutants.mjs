@@ -66,8 +66,8 @@ export const callMutants = [
   {
     name: 'calls: misses nesting through another channel',
     file: 'src/services/calls/responder.ts',
-    find: '[...ancestors, channel]',
-    replace: '[channel]',
+    find: '[...idsOf(ancestors, ancestorChecks), this.channel]',
+    replace: '[this.channel]',
     tests: ['test/services/calls.test.ts'],
   },
 ]

@@ -1,4 +1,4 @@
-/** Mutants of packets that several channels share. */
+/** Mutants of packets that several channels share, and of the checks that keep channels apart. */
 export const channelMutants = [
   {
     name: 'channels: puts a safe message into a packet that is not safe',
@@ -34,5 +34,40 @@ export const channelMutants = [
     find: 'isShared ? 0 : DELIVERY_BYTES',
     replace: 'DELIVERY_BYTES',
     tests: ['test/group/alternating-channels.test.ts'],
+  },
+  {
+    name: 'channels: takes the messages of another channel with the same tag',
+    file: 'src/runtime/dispatcher.ts',
+    find: ' && doChecksAgree(channel.id.check, delivery.check)',
+    replace: '',
+    tests: ['test/group/channel-names.test.ts'],
+  },
+  {
+    name: 'channels: joins messages with different checks',
+    file: 'src/base/delivery.ts',
+    find: ' && this.check === check',
+    replace: '',
+    tests: ['test/group/channel-names.test.ts'],
+  },
+  {
+    name: 'channels: sends an interrupted message again without its check',
+    file: 'src/protocol/view/send-stream.ts',
+    find: 'PROTOCOL, check)',
+    replace: 'PROTOCOL)',
+    tests: ['test/group/channel-names.test.ts'],
+  },
+  {
+    name: 'channels: passes a call to the handler of another channel with the same tag',
+    file: 'src/services/calls/service.ts',
+    find: ' && isSameChannel(responder.channel, channel)',
+    replace: '',
+    tests: ['test/group/channel-names.test.ts'],
+  },
+  {
+    name: 'channels: writes checks that a receiver cannot read',
+    file: 'src/protocol/view/direct-stream.ts',
+    find: 'hasFeature(view, CHANNEL_CHECKS)',
+    replace: 'true',
+    tests: ['test/compat/channel-names.test.ts'],
   },
 ]

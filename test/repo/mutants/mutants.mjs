@@ -181,8 +181,8 @@ export const mutants = [
   {
     name: 'adds messages in other memory to a delivery',
     file: 'src/base/delivery.ts',
-    find: 'return isAlike && this.#slab === slab &&',
-    replace: 'return isAlike &&',
+    find: ' && this.#slab === slab &&',
+    replace: ' &&',
     tests: [
       'test/protocol/engine/memory.test.ts',
       'test/protocol/engine/loss.test.ts',

@@ -101,8 +101,8 @@ export class BlockSender {
    * @param isAwaited  whether this member waits for the message before it leaves. It does not wait for the messages of
    *   tutti's own protocols: if all members left at once, none of them could finish
    */
-  add(data: Uint8Array, channel: number, bytesMax: number, isAwaited: boolean): boolean {
-    if (!this.#fillingBlock.add(data, channel, bytesMax)) return false
+  add(data: Uint8Array, channel: number, bytesMax: number, isAwaited: boolean, check = 0): boolean {
+    if (!this.#fillingBlock.add(data, channel, bytesMax, check)) return false
     if (isAwaited) this.#lastAwaited = this.filling
     return true
   }
