@@ -35,7 +35,7 @@ async function restart({ dir, start }, bytes) {
   await first.ask(['write', bytes / 1_000])
   await first.stop()
   const beginMs = performance.now()
-  for (const file of readdirSync(`${dir}/a`).filter(file => file.endsWith('.log')))
+  for (const file of readdirSync(`${dir}/a`).filter(file => file.endsWith('.seg')))
     await finished(createReadStream(`${dir}/a/${file}`, { highWaterMark: 1 << 20 }).resume())
   const readMs = performance.now() - beginMs
   const { joinMs, readyMs, messages } = await start('a', true, { stateBytes: 0 }).ask(['join'])

@@ -328,6 +328,11 @@ export interface LogPort {
    * after it.
    */
   release(upTo: number): void
+  /**
+   * @internal Every member of the group runs this release. So the port may, in the background, give its files a form
+   *   that the previous release refuses.
+   */
+  migrate?(): void
   /** Reads what is intact of a damaged log. */
   remains?(): AsyncIterable<LogRemains>
   /**

@@ -104,7 +104,7 @@ function verdictOf({ fault, gap, checkpoints, isSalvaged, isByzantine }: LogSumm
   const damaged = checkpoints.find(({ isIntact }) => !isIntact)
   if (damaged !== undefined) return `The checkpoint up to record ${damaged.upTo} is damaged. ${remedy('--salvage OUT')}`
   if (gap !== undefined)
-    return `The messages ${gap.join(' to ')} are lost: a .state or .log file is missing or outdated. ${remedy('--salvage OUT')}`
+    return `The messages ${gap.join(' to ')} are lost: a checkpoint or a segment is missing or outdated. ${remedy('--salvage OUT')}`
   return isSalvaged ? `The log was salvaged, and may lack messages. ${remedy('--reform')}` : undefined
 }
 

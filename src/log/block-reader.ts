@@ -16,7 +16,7 @@ const FIRST_CHUNK_BYTES = 65_536
  * @param end  returns the length up to which the file is written
  */
 export async function* blocksIn(
-  disk: Disk,
+  disk: Pick<Disk, 'path' | 'read'>,
   name: string,
   salt: number,
   end: () => number,

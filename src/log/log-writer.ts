@@ -106,7 +106,7 @@ export class LogWriter {
     this.damagedLogs.handler = handler.damagedLogs
     if (handler.stalled !== undefined) this.room.retriesMax = Number.POSITIVE_INFINITY
     else if (handler.failsWhenFull) this.room.retriesMax = 0
-    this.room.start().catch(error => this.#fail(error))
+    this.room.start().catch(error => this.fail(error))
     // With this block after it, a damaged last block does not look like a torn write at the next start.
     this.#markSoon()
   }
@@ -162,7 +162,7 @@ export class LogWriter {
     try {
       while (this.#failure === undefined && (this.#queue.length > 0 || this.#isMarkDue)) await this.#writeBlock()
     } catch (error) {
-      this.#fail(error)
+      this.fail(error)
     }
     this.#isWriting = false
   }
@@ -218,7 +218,7 @@ export class LogWriter {
         this.#onSynced(upTo)
       }
     } catch (error) {
-      this.#fail(error)
+      this.fail(error)
     }
     this.#isSyncing = false
   }
@@ -259,7 +259,7 @@ export class LogWriter {
    * The system may have dropped data that it could not write, and a later sync would succeed without it. So nothing is
    * retried.
    */
-  #fail(cause: unknown): void {
+  fail(cause: unknown): void {
     if (this.#failure !== undefined) return
     const error = logError(this.#disk, this.#files.segments.at(-1)!.name, cause)
     this.#failure = error

@@ -1,23 +1,25 @@
 import { TuttiError } from '../base/errors.js'
 import type { DiskEntry } from './disk.js'
-import { fileName } from './segment.js'
+import { numberIn } from './segment.js'
 
-/** Such as `0000000000000001.log.gz`, `….log.1` or `….log-20270105`. */
-const NAME = /^(\d{16})\.log[._-]/
+/** Such as `0000000000000001.log.gz`, `….log.1` or `….seg-20270105`. */
+const NAME = /^(\d{16}\.[a-z]+)[._-]/
 
 export const ROTATION_REMEDY = 'The directory holds data, so keep log rotation and cleanup jobs away from it.'
 
-/** What a job for `*.log` files has made of a segment. */
+/** What a job for log rotation has made of a segment. */
 export interface RotatedFile {
   readonly name: string
-  /** The first record of that segment. */
+  /** The name of that segment, and its first record. */
+  readonly original: string
   readonly first: number
 }
 
 export const rotatedFiles = (entries: readonly DiskEntry[]): RotatedFile[] =>
   entries.flatMap(({ name }) => {
-    const [, digits] = NAME.exec(name) ?? []
-    return digits === undefined ? [] : [{ name, first: Number(digits) }]
+    const [, original = ''] = NAME.exec(name) ?? []
+    const first = numberIn('segment', original)
+    return first === undefined ? [] : [{ name, original, first }]
   })
 
 /** The error for a log that has lost a segment to rotation. Without its last segments, a log looks merely older. */
@@ -31,7 +33,7 @@ export function missingSegment(
   if (moved === undefined) return undefined
   return new TuttiError(
     'ERR_TUTTI_LOG_CORRUPT',
-    `${path}/${fileName('segment', moved.first)} is missing or empty, and ${moved.name} seems to be its rotated copy. ` +
+    `${path}/${moved.original} is missing or empty, and ${moved.name} seems to be its rotated copy. ` +
       `Restore the file from that copy, or delete the copy if the other members have the log. ${ROTATION_REMEDY}`,
   )
 }

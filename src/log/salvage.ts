@@ -4,6 +4,7 @@ import { loadCheckpoint, saveCheckpoint } from './checkpoint.js'
 import type { Disk, StartTimer } from './disk.js'
 import { SEGMENT_BYTES } from './disk-log.js'
 import { LogWriter } from './log-writer.js'
+import { writeGuard } from './migration.js'
 import { RECORD_TYPES } from './record.js'
 import { numbered } from './scan.js'
 import { decodeFileHeader, FILE_HEADER_BYTES, fileName } from './segment.js'
@@ -46,6 +47,7 @@ export async function salvage(from: Disk, to: Disk, timer: StartTimer): Promise<
   // The copy has the records of all files, so a release that refuses one of the files must refuse the copy.
   const version = Math.max(...headers.filter(header => header.salt === salt).map(header => header.version))
   const identity = { group, salt, version }
+  await writeGuard(to, identity)
   const checkpoints: number[] = []
   for (const { first } of numbered(entries, 'checkpoint')) {
     if (await copyCheckpoint(from, to, identity, first)) checkpoints.push(first)

@@ -1,14 +1,26 @@
 import { optionError, TuttiError } from '../base/errors.js'
 import { type Block, validBlocks } from './block.js'
 import { blocksIn } from './block-reader.js'
-import type { Disk } from './disk.js'
+import { type Disk, isGone } from './disk.js'
 import { REMOVED_DRAFT } from './removed-files.js'
 import { type RotatedFile, rotatedFiles } from './rotated-files.js'
-import { decodeFileHeader, FILE_HEADER_BYTES, type FileHeader, fileName, LOG_VERSION_MAX, numberIn } from './segment.js'
+import {
+  decodeFileHeader,
+  FILE_HEADER_BYTES,
+  type FileHeader,
+  fileName,
+  formerName,
+  GUARD,
+  GUARD_DRAFT,
+  hasFormerName,
+  LOG_VERSION_MAX,
+  numberIn,
+} from './segment.js'
 
 /** A segment, up to the end of its last good block. */
 export interface Segment {
-  readonly name: string
+  /** Changes when the directory is migrated. */
+  name: string
   readonly first: number
   bytes: number
 }
@@ -37,6 +49,10 @@ export interface LogScan {
   /** Files that the log does not need: later segments after a fault, and unfinished checkpoints. */
   readonly surplus: readonly string[]
   readonly rotated: readonly RotatedFile[]
+  /** The directory has format 9, or its migration has begun. A directory without segments is new, and counts too. */
+  readonly isMigrated: boolean
+  /** The guard is intact. A job for `*.log` files may have deleted or emptied it. */
+  readonly hasGuard: boolean
 }
 
 /**
@@ -57,9 +73,12 @@ export async function scanLog(disk: Disk, visit: (block: Block) => void, group?:
   if (header !== undefined && group !== undefined && header.group !== group) {
     throw optionError(`${disk.path} has the log of the group "${header.group}", not "${group}".`)
   }
+  refuseTwoLogs(disk, files, headers)
+  const hasGuard = entries.some(({ name }) => name === GUARD) && (await isGuardIntact(disk))
+  const isMigrated = hasGuard || files.length === 0 || files.some(({ name }) => !hasFormerName(name))
   const segments: Segment[] = []
   let next = files[0]?.first ?? 1
-  let fault = missingBegin(files, checkpoints)
+  let fault = missingBegin(files, checkpoints, isMigrated)
   for (const [i, { name, first, bytes }] of files.entries()) {
     if (fault !== undefined) break
     // The records before this segment are missing, so the fault lies at the end of the one before.
@@ -89,11 +108,44 @@ export async function scanLog(disk: Disk, visit: (block: Block) => void, group?:
   const kept = new Set(segments.map(({ name }) => name))
   const isSurplus = (name: string) =>
     name === REMOVED_DRAFT ||
+    name === GUARD_DRAFT ||
     (name.endsWith('.tmp') && numberIn('checkpoint', name.slice(0, -'.tmp'.length)) !== undefined) ||
     (numberIn('segment', name) !== undefined && !kept.has(name))
   const surplus = entries.map(({ name }) => name).filter(isSurplus)
   const current = header && { ...header, version: (headers[segments.length - 1] ?? header).version }
-  return { header: current, segments, checkpoints, last: next - 1, fault, surplus, rotated: rotatedFiles(entries) }
+  const rotated = rotatedFiles(entries)
+  return { header: current, segments, checkpoints, last: next - 1, fault, surplus, rotated, isMigrated, hasGuard }
+}
+
+/** A cleanup job may delete the guard at any time. */
+async function isGuardIntact(disk: Disk): Promise<boolean> {
+  try {
+    return (await headerOf(disk, GUARD)) !== undefined
+  } catch (error) {
+    if (isGone(error)) return false
+    throw error
+  }
+}
+
+/**
+ * Without the guard, release 0.10 begins a second log beside the `*.seg` files. The scan would take the files of one
+ * of them for a torn tail of the other, and they would be deleted.
+ */
+function refuseTwoLogs(disk: Disk, files: readonly NumberedFile[], headers: readonly (FileHeader | undefined)[]): void {
+  const all = files.map((file, i) => ({ ...file, salt: headers[i]?.salt }))
+  for (const former of all.filter(({ name }) => hasFormerName(name))) {
+    const rival = all.find(
+      ({ name, first, salt }) =>
+        !hasFormerName(name) &&
+        (first === former.first || (salt !== undefined && former.salt !== undefined && salt !== former.salt)),
+    )
+    if (rival === undefined) continue
+    throw new TuttiError(
+      'ERR_TUTTI_LOG_CORRUPT',
+      `${disk.path} has the segments of two logs, such as ${former.name} and ${rival.name}. ` +
+        'If tutti 0.10 has started there by mistake, move the *.log files out of the directory.',
+    )
+  }
 }
 
 /**
@@ -115,11 +167,15 @@ async function misfit(
 }
 
 /** Only a checkpoint makes older segments unnecessary, and no checkpoint replaces the last one. */
-function missingBegin(files: readonly NumberedFile[], checkpoints: readonly number[]): LogFault | undefined {
+function missingBegin(
+  files: readonly NumberedFile[],
+  checkpoints: readonly number[],
+  isMigrated: boolean,
+): LogFault | undefined {
   const covered = checkpoints.at(-1) ?? 0
   const begin = files[0]?.first ?? 0
   if (files.length === 0 ? covered === 0 : begin <= covered + 1) return undefined
-  return { file: fileName('segment', 1), offset: 0, bytes: 0, isTorn: false }
+  return { file: isMigrated ? fileName('segment', 1) : formerName(1), offset: 0, bytes: 0, isTorn: false }
 }
 
 type NumberedFile = { readonly name: string; readonly first: number; readonly bytes: number }

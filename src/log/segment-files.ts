@@ -2,7 +2,7 @@ import { BLOCK_HEADER_BYTES, type EncodedBlock } from './block.js'
 import { type Disk, type DiskFile, isFullError, isGone, logError, naming } from './disk.js'
 import type { HeaderPlace } from './file-watch.js'
 import type { Segment } from './scan.js'
-import { encodeFileHeader, FILE_HEADER_BYTES, type FileKind, fileName } from './segment.js'
+import { encodeFileHeader, FILE_HEADER_BYTES, type FileKind, fileName, formerName, hasFormerName } from './segment.js'
 
 /** Number of full segments that may wait for their sync. Beyond that, the next segment waits too. */
 const FULL_MAX = 2
@@ -18,7 +18,7 @@ export interface LogIdentity {
 }
 
 interface OpenFile {
-  readonly name: string
+  readonly segment: Segment
   readonly file: DiskFile
 }
 
@@ -46,6 +46,8 @@ export class SegmentFiles {
   /** The block of which a failed write may have left a part. Only the same block, in the same place, covers that. */
   #torn: EncodedBlock | undefined
   #onSync: (() => void) | undefined
+  /** Ends when no segment is being created or renamed. */
+  #idle: Promise<unknown> = Promise.resolve()
 
   /**
    * @param file  the last of `segments`, open for writing
@@ -64,7 +66,7 @@ export class SegmentFiles {
     this.#isOutdated = fileVersion !== identity.version
     this.#segmentBytes = segmentBytes
     this.segments = segments
-    this.#current = { name: segments.at(-1)!.name, file }
+    this.#current = { segment: segments.at(-1)!, file }
   }
 
   /** Whether a full segment waits for its sync, which every sync level requires. */
@@ -78,7 +80,7 @@ export class SegmentFiles {
   }
 
   get lastHeader(): HeaderPlace {
-    return { name: this.#current.name, at: this.#lastHeaderAt }
+    return { name: this.#current.segment.name, at: this.#lastHeaderAt }
   }
 
   abandonSegment(): void {
@@ -108,14 +110,33 @@ export class SegmentFiles {
   async sync(): Promise<void> {
     const current = this.#current
     try {
-      for (const { name, file } of [...this.#full]) {
-        await naming(this.#disk, name, () => file.sync())
+      for (const { segment, file } of [...this.#full]) {
+        await naming(this.#disk, segment.name, () => file.sync())
         await file.close()
         this.#full.shift()
       }
-      await naming(this.#disk, current.name, () => current.file.sync())
+      await naming(this.#disk, current.segment.name, () => current.file.sync())
     } finally {
       this.#onSync?.()
+    }
+  }
+
+  /** Runs `act` while no segment is being created or renamed. */
+  inTurn<T>(act: () => Promise<T>): Promise<T> {
+    const done = this.#idle.then(act)
+    this.#idle = Promise.allSettled([done])
+    return done
+  }
+
+  /** Reads from a segment, which may get its new name meanwhile. */
+  async read(segment: Segment, at: number, length: number): Promise<Uint8Array> {
+    const { name } = segment
+    try {
+      return await this.#disk.read(name, at, length)
+    } catch (error) {
+      if (isGone(error) && hasFormerName(name)) await this.#idle
+      if (segment.name === name) throw error
+      return this.#disk.read(segment.name, at, length)
     }
   }
 
@@ -128,14 +149,15 @@ export class SegmentFiles {
     const { bytes, first: begin } = this.segments.at(-1)!
     const isFull = bytes + block.bytes > this.#segmentBytes || (this.#isEnding && block.bytes > BLOCK_HEADER_BYTES)
     const isOutdated = this.#isOutdated && block.bytes > BLOCK_HEADER_BYTES
-    if ((isFull || isOutdated || this.#isAbandoned) && first > begin) await this.#roll(first)
-    else if (isOutdated) await this.#rewriteHeader(first)
+    if ((isFull || isOutdated || this.#isAbandoned) && first > begin) await this.inTurn(() => this.#roll(first))
+    else if (isOutdated) await this.inTurn(() => this.#rewriteHeader(first))
   }
 
   /** The current segment has no record yet, so it can begin again. */
   async #rewriteHeader(first: number): Promise<void> {
-    const { name, file } = this.#current
-    this.segments.at(-1)!.bytes = FILE_HEADER_BYTES
+    const { segment, file } = this.#current
+    const { name } = segment
+    segment.bytes = FILE_HEADER_BYTES
     this.#lastHeaderAt = 0
     const emptied = await naming(this.#disk, name, () => this.#disk.open(name, FILE_HEADER_BYTES))
     try {
@@ -156,7 +178,7 @@ export class SegmentFiles {
         this.#onSync = resolve
       })
     }
-    const name = fileName('segment', first)
+    const name = hasFormerName(this.#current.segment.name) ? formerName(first) : fileName('segment', first)
     const file = await createFile(this.#disk, name, 'segment', first, this.identity).catch(error => {
       if (!isGone(error)) throw error
     })
@@ -165,8 +187,8 @@ export class SegmentFiles {
     this.#isEnding = this.#isAbandoned = this.#isOutdated = false
     this.#lastHeaderAt = 0
     this.#full.push(this.#current)
-    this.#current = { name, file }
-    this.segments.push({ name, first, bytes: FILE_HEADER_BYTES })
+    this.#current = { segment: { name, first, bytes: FILE_HEADER_BYTES }, file }
+    this.segments.push(this.#current.segment)
   }
 }
 

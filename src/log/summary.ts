@@ -12,7 +12,7 @@ import { lastIndexIn, PersistentState } from './persistent-state.js'
 import { decodeRecord, type RecordType, typeOf } from './record.js'
 import { type RemovalSummary, summarizeRemovals } from './removed-messages.js'
 import { type LogFault, type LogScan, numbered, scanLog } from './scan.js'
-import { decodeFileHeader, FILE_HEADER_BYTES, fileName } from './segment.js'
+import { DIRECTORY_VERSION, decodeFileHeader, FILE_HEADER_BYTES, fileName } from './segment.js'
 
 /** The messages of one sender in one view. */
 export interface SenderSummary {
@@ -112,7 +112,8 @@ export async function summarize(disk: Disk): Promise<LogSummary> {
 }
 
 /** A checkpoint can have a newer format than the last segment, which changes only with the next record. */
-async function formatOf(disk: Disk, { header, checkpoints }: LogScan): Promise<number | undefined> {
+async function formatOf(disk: Disk, { header, checkpoints, isMigrated }: LogScan): Promise<number | undefined> {
+  if (isMigrated && header !== undefined) return DIRECTORY_VERSION
   const newest = checkpoints.at(-1)
   if (newest === undefined) return header?.version
   // The summary reports an unreadable checkpoint as damaged.

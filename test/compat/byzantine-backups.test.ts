@@ -43,7 +43,7 @@ test.each(FIXTURES.slice(0, 2))(
     const restore = (name: string) => runHere('restore', `${dir}/file`, `${dir}/${name}`, '--name', name, ...flags)
     for (const name of NAMES) expect(await restore(name)).toMatchObject({ code: 0, stderr: '' })
     expect((await restore('w')).stderr).toContain('has a log already')
-    const segments = readdirSync(`${dir}/w`).filter(name => name.endsWith('.log'))
+    const segments = readdirSync(`${dir}/w`).filter(name => name.endsWith('.seg'))
     expect(readFileSync(`${dir}/w/${segments.at(-1)}`)[4]).toBe(7)
     const members = readPublicKeys('', `${dir}/next`)
     for (const added of [1, 2]) {

@@ -7,6 +7,7 @@ import { type Group, join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { writeKeyPairs } from '../../src/cli/key-files.js'
+import { numberIn } from '../../src/log/segment.js'
 import { StateTable } from '../../src/services/byzantine/state-table.js'
 import { loopback, temporaryDirectory, until } from './loopback.js'
 
@@ -67,7 +68,7 @@ test.each([
   await expect(start(dir, 'a', loopback(), 'b')).rejects.toThrow('the log belongs to the member b')
   const formats = () =>
     readdirSync(`${dir}/a`)
-      .filter(name => name.endsWith('.log'))
+      .filter(name => numberIn('segment', name) !== undefined)
       .map(name => readFileSync(`${dir}/a/${name}`)[4])
   const changes = vi.spyOn(StateTable.prototype, 'change')
   onTestFinished(() => changes.mockRestore())

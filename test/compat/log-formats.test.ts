@@ -5,6 +5,7 @@ import * as maps from 'tutti/map'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { runHere } from '../cli/run-here.js'
 import { PARTS, SHOP } from '../services/replica/shop.js'
+import { goBack } from './going-back.js'
 import { ENTRIES, NAMES } from './logged-application.js'
 import { loopback, temporaryDirectory } from './loopback.js'
 import { hasRelease, importRelease, PREVIOUS_RELEASE, ROOT } from './release.js'
@@ -18,15 +19,21 @@ test.each([
   [6, 'format-6', 'a'],
   [7, 'format-7', 'a'],
   [8, 'format-8', 'a'],
-])('tutti log prints format %i for the fixture %s, and a salvaged copy keeps it', async (format, fixture, member) => {
-  const dir = temporaryDirectory()
-  execFileSync('tar', ['-xzf', `${ROOT}test/compat/${fixture}.tar.gz`, '-C', dir, member])
-  expect((await runHere('log', `${dir}/${member}`)).stdout).toContain(`\nformat of the log: ${format}\n`)
-  expect(JSON.parse((await runHere('log', `${dir}/${member}`, '--json')).stdout)).toMatchObject({ format })
-  // Otherwise an older release would open the copy, and misread it.
-  await salvageLog(`${dir}/${member}`, `${dir}/saved`)
-  expect(await inspectLog(`${dir}/saved`)).toMatchObject({ format })
-})
+  [9, 'format-9', 'a'],
+])(
+  "tutti log prints format %i for the fixture %s, and a salvaged copy that goes back has its files' format",
+  async (format, fixture, member) => {
+    const dir = temporaryDirectory()
+    execFileSync('tar', ['-xzf', `${ROOT}test/compat/${fixture}.tar.gz`, '-C', dir, member])
+    expect((await runHere('log', `${dir}/${member}`)).stdout).toContain(`\nformat of the log: ${format}\n`)
+    expect(JSON.parse((await runHere('log', `${dir}/${member}`, '--json')).stdout)).toMatchObject({ format })
+    await salvageLog(`${dir}/${member}`, `${dir}/saved`)
+    expect(await inspectLog(`${dir}/saved`)).toMatchObject({ format: 9 })
+    // Otherwise an older release would open the copy, and misread it.
+    goBack(`${dir}/saved`)
+    expect(await inspectLog(`${dir}/saved`)).toMatchObject({ format: Math.min(format, 8) })
+  },
+)
 
 type Build = typeof core & typeof maps
 
@@ -74,6 +81,7 @@ describe.each([
     const formats = () => Promise.all(paths.map(async path => (await inspectLog(`${dir}/${path}`)).format))
     expect(await formats()).toEqual(paths.map(() => format))
     for (const [i, build] of builds.entries()) {
+      if (build !== current) for (const path of paths) goBack(`${dir}/${path}`)
       const common = { ...loopback(), ...options }
       const groups = await Promise.all(
         paths.map(path => build.join(groupName, { ...common, name: path.at(-1), log: { dir: `${dir}/${path}` } })),
@@ -84,15 +92,15 @@ describe.each([
       for (const group of groups) expect(await read(group, build)).toEqual(content)
       expect(await (await build.ReplicatedMap.open(groups[0], 'starts')).increment('count')).toBe(i + 1)
       await leave()
-      expect(await formats()).toEqual(paths.map(() => 8))
+      expect(await formats()).toEqual(paths.map(() => (build === current ? 9 : 8)))
     }
   }
 
   const current = { ...core, ...maps }
 
-  test('is raised to format 8 when it opens, and stays whole', { tags: 'slow' }, () => openWith(current, current))
+  test('is raised to format 9, and stays whole', { tags: 'slow' }, () => openWith(current, current))
 
-  test.runIf(hasRelease())(`can then be opened by ${PREVIOUS_RELEASE}`, { tags: 'slow' }, async () =>
+  test.runIf(hasRelease())(`can then go back to ${PREVIOUS_RELEASE}`, { tags: 'slow' }, async () =>
     openWith(current, { ...(await importRelease('tutti')), ...(await importRelease('tutti/map')) }, current),
   )
 })

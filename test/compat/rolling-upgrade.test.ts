@@ -3,7 +3,9 @@
 import { type ChildProcess, fork, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import type { JoinOptions } from 'tutti'
+import { inspectLog } from 'tutti/log'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { goBack } from './going-back.js'
 import { loopback, temporaryDirectory, until } from './loopback.js'
 import { buildRelease, hasRelease, PREVIOUS_RELEASE, ROOT } from './release.js'
 
@@ -84,6 +86,12 @@ class Worker {
   }
 }
 
+/** The whole group has been upgraded, so the log must have been migrated. */
+async function migrateBack(dir: string): Promise<void> {
+  expect((await inspectLog(dir)).format).toBe(9)
+  goBack(dir)
+}
+
 /** Three workers, and all their earlier processes. */
 class Workers {
   readonly running: Worker[]
@@ -103,6 +111,8 @@ class Workers {
   async roll(build: string): Promise<void> {
     for (const [i, name] of NAMES.entries()) {
       await this.running[i].leave()
+      const { log } = this.#optionsOf(name)
+      if (log !== undefined && build !== ROOT) await migrateBack(log.dir)
       this.running[i] = this.#start(build, name)
       await this.work()
     }
@@ -210,6 +220,7 @@ describe.runIf(hasRelease())(
       for (const build of [ROOT, buildRelease()]) {
         for (const [i, name] of names.entries()) {
           await stops[i]()
+          if (build !== ROOT) await migrateBack(`${dir}/${name}`)
           stops[i] = start(build, name)
           await workUntilAllVote()
         }

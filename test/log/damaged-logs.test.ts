@@ -6,7 +6,7 @@ import { replaceFile } from '../../src/sim/damage.js'
 import { fileHost, simHost } from './hosts.js'
 import { chunksOf, entry, Progress } from './log-suite.js'
 
-const SEGMENT = '0000000000000001.log'
+const SEGMENT = '0000000000000001.seg'
 const [OLD, NEW] = ['damaged-ffffffff', 'damaged-00000000']
 const TEXT = 'x'.repeat(30_000)
 

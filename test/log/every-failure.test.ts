@@ -142,7 +142,7 @@ async function twoSegments(): Promise<SimHost> {
 test('half a block that 0.5 has left before a new segment is no damage', async () => {
   const host = await twoSegments()
   const disk = host.disk.mount()
-  const [first, second] = (await host.until(disk.list())).filter(({ name }) => name.endsWith('.log'))
+  const [first, second] = (await host.until(disk.list())).filter(({ name }) => name.endsWith('.seg'))
   const half = await host.until(disk.read(second.name, FILE_HEADER_BYTES, 700))
   const file = await host.until(disk.open(first.name, first.bytes))
   await host.until(file.write([half], first.bytes).then(() => file.close()))

@@ -28,7 +28,7 @@ describe('a failing disk', () => {
     await host.until(progress.when(() => progress.failure !== undefined))
     expect(progress.failure).toMatchObject({
       code: 'ERR_TUTTI_LOG',
-      message: expect.stringContaining('simulated/0000000000000001.log'),
+      message: expect.stringContaining('simulated/0000000000000001.seg'),
       cause: { code: 'EIO' },
     })
     host.disk.failing = undefined

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { toolWriter } from '../../src/log/tool-writer.js'
 import { openFileLog } from '../../src/node/files/file-log.js'
 
-const SEGMENT = '0000000000000001.log'
+const SEGMENT = '0000000000000001.seg'
 let root: string
 let dir: string
 

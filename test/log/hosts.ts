@@ -5,7 +5,7 @@ import type { LogEntry } from '../../src/base/ports.js'
 import { encodeBlock } from '../../src/log/block.js'
 import type { StartTimer } from '../../src/log/disk.js'
 import type { LogSettings } from '../../src/log/disk-log.js'
-import { FILE_HEADER_BYTES, fileName } from '../../src/log/segment.js'
+import { FILE_HEADER_BYTES, formerName } from '../../src/log/segment.js'
 import { createFile } from '../../src/log/segment-files.js'
 import { openFileLog } from '../../src/node/files/file-log.js'
 import { SeededRandom } from '../../src/sim/random.js'
@@ -57,10 +57,10 @@ export function simHost(seed = 1): SimHost {
   }
 }
 
-/** Creates a log with one segment of that format. */
+/** Creates a log with one segment of that format, as a release up to 0.10 does. */
 export async function writeInFormat(host: SimHost, version: number, entries: readonly LogEntry[]): Promise<void> {
   const disk = host.disk.mount()
-  const file = await host.until(createFile(disk, fileName('segment', 1), 'segment', 1, { ...SETTINGS, version }))
+  const file = await host.until(createFile(disk, formerName(1), 'segment', 1, { ...SETTINGS, version }))
   const { pieces } = encodeBlock(entries, 1, 0, SETTINGS.salt)
   if (entries.length > 0) await host.until(file.write(pieces, FILE_HEADER_BYTES))
   await host.until(file.sync().then(() => file.close()))

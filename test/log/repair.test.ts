@@ -65,7 +65,7 @@ describe('tutti log', () => {
     await b.leave()
     expect((await runTutti(['log', dirOf('b')])).stdout).toContain('index of the last message: 3\n')
     await rename(dirOf('b'), dirOf('damaged'))
-    const file = join(dirOf('damaged'), '0000000000000001.log')
+    const file = join(dirOf('damaged'), '0000000000000001.seg')
     const bytes = await readFile(file)
     bytes[bytes.indexOf('second')] ^= 1
     await writeFile(file, bytes)
@@ -109,7 +109,7 @@ describe('tutti log', () => {
 
     const { code, stdout } = await runTutti(['log', dirOf('b'), '--adopt', '--json'])
     expect(code).toBe(0)
-    expect(await readdir(JSON.parse(stdout).aside)).toEqual([expect.stringMatching(/\.log$/)])
+    expect(await readdir(JSON.parse(stdout).aside)).toEqual([expect.stringMatching(/\.seg$/)])
     const b = start('b')
     await b.until(() => textsOf(b).length > 0)
     expect(textsOf(b)).toEqual(['one'])

@@ -14,7 +14,7 @@ import {
 import { type FileHost, fileHost } from './hosts.js'
 import { entry, Progress, readAll, textsOf } from './log-suite.js'
 
-const FIRST = '0000000000000001.log'
+const FIRST = '0000000000000001.seg'
 
 let host: FileHost
 
@@ -114,7 +114,7 @@ describe('a torn log', { tags: 'slow' }, () => {
 
   it('may have a last file without a complete header', async () => {
     await make(1, [['one'], 0])
-    await writeFile(join(host.dir, '0000000000000002.log'), new Uint8Array(FILE_HEADER_BYTES))
+    await writeFile(join(host.dir, '0000000000000002.seg'), new Uint8Array(FILE_HEADER_BYTES))
     expect(await contentOf(await host.open())).toEqual(['one'])
   })
 

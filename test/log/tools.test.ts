@@ -8,6 +8,7 @@ import { decodeFileHeader, encodeFileHeader, isLogFile } from '../../src/log/seg
 import { inspectLog, salvageLog } from '../../src/log-directory.js'
 import { tutti } from '../../src/wire/generated/control.js'
 import { runHere } from '../cli/run-here.js'
+import { goBack } from '../compat/going-back.js'
 import { type FileHost, fileHost } from './hosts.js'
 import { entry, Progress } from './log-suite.js'
 
@@ -51,6 +52,7 @@ async function write(): Promise<void> {
 describe('tutti log', () => {
   it.each(['segment', 'checkpoint'])('gives the format of the newest %s if that is the highest', async newest => {
     await write()
+    goBack(host.dir)
     for (const name of (await readdir(host.dir)).filter(isLogFile)) {
       const bytes = await readFile(join(host.dir, name))
       bytes.set(encodeFileHeader({ ...decodeFileHeader(bytes)!, version: 1 }))
@@ -107,7 +109,7 @@ describe('tutti log', () => {
       await progress.when(() => progress.syncedTo === number)
     }
     await log.close()
-    const [, second, third] = (await readdir(host.dir)).filter(name => name.endsWith('.log')).sort()
+    const [, second, third] = (await readdir(host.dir)).filter(name => name.endsWith('.seg')).sort()
     const bytes = await readFile(join(host.dir, second))
     bytes[700] ^= 1
     await writeFile(join(host.dir, second), bytes)

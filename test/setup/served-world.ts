@@ -20,7 +20,7 @@ export class ServedWorld extends OperatedWorld {
     for (let i = 0; i < 60; i++) await this.confirm(sender, `${i}`.padEnd(1_000))
     const bytesOf = (name: string) =>
       [...this.disk(name, 'log').files].reduce(
-        (sum, [file, { length }]) => sum + (file.endsWith('.log') ? length : 0),
+        (sum, [file, { length }]) => sum + (file.endsWith('.seg') ? length : 0),
         0,
       )
     return [...names].map(name => bytesOf(name) < 30_000)

@@ -109,7 +109,7 @@ test.runIf(isLinux)('a log writes, changes segments and takes checkpoints while 
     const segments = new Set()
     for (let i = 0; i < 3; i++) {
       await group.send(new Uint8Array(300_000), { durable: true })
-      for (const name of readdirSync(dir)) if (name.endsWith('.log')) segments.add(name)
+      for (const name of readdirSync(dir)) if (name.endsWith('.seg')) segments.add(name)
       await group.checkpoint()
     }
     console.log(segments.size)

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import { optionError, TuttiError } from '../../base/errors.js'
 import { type BackupSummary, verifyBackup } from '../../log/backup/reader.js'
 import { type Disk, naming } from '../../log/disk.js'
-import { isLogFile } from '../../log/segment.js'
+import { GUARD, isLogFile } from '../../log/segment.js'
 import { openDirectory, readDirectory } from './file-disk.js'
 
 const READ_BYTES = 1_048_576
@@ -67,7 +67,8 @@ export async function createLogDirectory<T>(dir: string, fill: (draft: string) =
   const disk = await naming({ path: dir }, '', () => openDirectory(dir))
   const draft = join(disk.path, DRAFT)
   const removeAll = (): void => {
-    for (const name of [...readdirSync(disk.path).filter(isLogFile).sort(), DRAFT]) removeNow(join(disk.path, name))
+    for (const name of [...readdirSync(disk.path).filter(isLogFile).sort(), GUARD, DRAFT])
+      removeNow(join(disk.path, name))
   }
   try {
     if ((await readdir(disk.path)).some(isLogFile)) {
@@ -114,11 +115,11 @@ async function undoingOnFailure<T>(undo: () => void, act: () => Promise<T>): Pro
 const removeNow = (path: string): void => rmSync(path, { recursive: true, force: true, maxRetries: 5 })
 
 /**
- * The first segment comes last. Until then the log counts as damaged, so a crash meanwhile leaves none that looks
- * whole.
+ * The guard comes first, and the first segment last. Until then the log counts as damaged, so a crash meanwhile leaves
+ * none that looks whole.
  */
 async function moveUp(disk: Disk, draft: string): Promise<void> {
-  for (const name of (await readdir(draft)).filter(isLogFile).sort().reverse()) {
+  for (const name of [GUARD, ...(await readdir(draft)).filter(isLogFile).sort().reverse()]) {
     await disk.rename(join(DRAFT, name), name)
     await disk.sync()
   }

@@ -13,9 +13,9 @@ const filesOf = (world, name, pattern) =>
     .map(file => [file, world.disk(name, 'log').files.get(file).read(0, Infinity)])
 
 const PLACES = {
-  segment: (world, name) => filesOf(world, name, /^\d.*\.log$/).at(-2),
-  'newer checkpoint': (world, name) => filesOf(world, name, /^\d.*\.(?!log)/).at(-1),
-  'older checkpoint': (world, name) => filesOf(world, name, /^\d.*\.(?!log)/).at(-2),
+  segment: (world, name) => filesOf(world, name, /^\d.*\.seg$/).at(-2),
+  'newer checkpoint': (world, name) => filesOf(world, name, /\.state$/).at(-1),
+  'older checkpoint': (world, name) => filesOf(world, name, /\.state$/).at(-2),
 }
 
 function damage(world, name, place = 'segment') {
@@ -91,7 +91,7 @@ test('B50: a primary whose log has lost its end is not convicted', async () => {
   const [, b] = await world.startAll()
   await world.talk(b, 3)
   await world.run(300)
-  const [file, bytes] = filesOf(world, 'a', /\.log$/).at(-1)
+  const [file, bytes] = filesOf(world, 'a', /\.seg$/).at(-1)
   const earlier = bytes.slice()
   await world.talk(b, 1)
   world.crash('a')

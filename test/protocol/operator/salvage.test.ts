@@ -17,7 +17,7 @@ test('a salvaged map applies new writes although the records of its last ones ar
   world.crash('a')
 
   const damaged = world.disk('a', 'log').mount()
-  const [first, ...later] = (await world.until(damaged.list())).filter(({ name }) => name.endsWith('.log'))
+  const [first, ...later] = (await world.until(damaged.list())).filter(({ name }) => name.endsWith('.seg'))
   const bytes = Buffer.from(await world.until(damaged.read(first.name, 0, first.bytes)))
   await world.until(damaged.open(first.name, bytes.indexOf('apples')))
   for (const { name } of later) await world.until(damaged.remove(name))

@@ -24,7 +24,7 @@ class SmallLogs extends LoggedWorld {
   }
 
   logBytes(name: string): number {
-    return this.sizes(name, '.log').reduce((sum, bytes) => sum + bytes)
+    return this.sizes(name, '.seg').reduce((sum, bytes) => sum + bytes)
   }
 
   async count(application: Application, writes: number): Promise<void> {

@@ -132,7 +132,7 @@ describe('at the start', () => {
       if (results.some(result => typeof result === 'number')) expect(results, what).toEqual([WRITES, WRITES, WRITES])
       else
         expect(
-          results.filter(error => /\.(log|state)/.test(`${error}`)),
+          results.filter(error => /\.(seg|state)/.test(`${error}`)),
           what,
         ).toHaveLength(2 - intact)
     }
@@ -157,7 +157,7 @@ describe('at the start', () => {
   })
 
   test('a log that ends before its checkpoint is damaged (R24)', async () => {
-    const later = [...logs.a.keys()].filter(file => file.endsWith('.log')).slice(1)
+    const later = [...logs.a.keys()].filter(file => file.endsWith('.seg')).slice(1)
     expect(await isIntact(worldWith(later.map(file => ({ name: 'a', file, how: 'deleted' }))), 'a')).toBe(false)
   })
 })

@@ -11,7 +11,7 @@ import { allowWarnings, warningsOf } from '../../warnings/warnings.js'
 allowWarnings('TUTTI_LOG_DAMAGED', 'TUTTI_LOG_REPLACED', 'TUTTI_WAITING')
 
 const bytesOf = (disk: SimDisk, file: string) => disk.files.get(file)!.read(0, Infinity)
-const segmentsOf = (disk: SimDisk) => logFilesOf(disk).filter(file => file.endsWith('.log'))
+const segmentsOf = (disk: SimDisk) => logFilesOf(disk).filter(file => file.endsWith('.seg'))
 
 /** What the usual jobs do to a file. */
 const JOBS: Record<string, (disk: SimDisk, file: string) => void> = {
@@ -52,10 +52,10 @@ describe.each(Object.keys(JOBS))('after %s', job => {
     rotate('c', job)
     if (writes) await site.until(map.set('later', 1))
     await site.run(2_100)
-    expect(await warningsOf('TUTTI_LOG_DAMAGED')).toEqual([expect.stringMatching(/Another program has .*\.log\./)])
+    expect(await warningsOf('TUTTI_LOG_DAMAGED')).toEqual([expect.stringMatching(/Another program has .*\.seg\./)])
     await site.run(7_000)
     await site.untilWhole()
-    expect([...diskOf('c').files.keys()].filter(file => /^\d+\.log./.test(file))).toEqual([])
+    expect([...diskOf('c').files.keys()].filter(file => /^\d+\.seg./.test(file))).toEqual([])
     site.kill('abc')
     await site.until(site.boot('bc'))
     await site.until(site.boot('a'))
@@ -133,14 +133,14 @@ describe('at the start', () => {
     site.kill('abc')
     rotate('abc', job)
     const starts = [...'abc'].map(host => site.boot(host).catch(({ code, message }) => `${code}: ${message}`))
-    const refusal = expect.stringMatching(/^ERR_TUTTI_LOG_CORRUPT: .*0001\.log is missing or empty, .* rotated copy/)
+    const refusal = expect.stringMatching(/^ERR_TUTTI_LOG_CORRUPT: .*0001\.seg is missing or empty, .* rotated copy/)
     expect(await site.until(Promise.all(starts))).toEqual([refusal, refusal, refusal])
     for (const disk of [...'abc'].map(diskOf))
-      for (const copy of [...disk.files.keys()].filter(file => /\.log./.test(file)))
-        replaceFile(disk, copy.replace(/(?<=\.log).*/, ''), bytesOf(disk, copy))
+      for (const copy of [...disk.files.keys()].filter(file => /\.seg./.test(file)))
+        replaceFile(disk, copy.replace(/(?<=\.seg).*/, ''), bytesOf(disk, copy))
     await site.until(site.boot('abc'))
     expect(await sizeAt(site, 'c')).toBe(3)
-    expect(await warningsOf('TUTTI_LOG_ROTATED')).toEqual(Array(3).fill(expect.stringContaining('0001.log')))
+    expect(await warningsOf('TUTTI_LOG_ROTATED')).toEqual(Array(3).fill(expect.stringContaining('0001.seg')))
   })
 
   test('a log without its last segment does not pass for an older one', async () => {

@@ -87,7 +87,7 @@ class Servers {
     damageFile(
       this.disk,
       logFilesOf(this.disk)
-        .filter(name => name.endsWith('.log'))
+        .filter(name => name.endsWith('.seg'))
         .at(-3),
       'corrupted',
       0.5,

@@ -44,7 +44,7 @@ test.each([{ servers: 3, quorumMin: undefined }, ...[{}]])(
     world.crash('b')
     await world.fill(a, 20)
     await world.count(counter, 100)
-    expect(world.bytes('w', '.log')).toBeLessThan(25_000)
+    expect(world.bytes('w', '.seg')).toBeLessThan(25_000)
     expect(world.warnings).toEqual([])
 
     await world.until(a.group.leave())
@@ -74,8 +74,8 @@ test('a witness asks the next server if one has no checkpoint', { tags: 'slow' }
   const [a, b] = [await world.spawn('a', never), await world.spawn('b'), await world.spawn('w')]
   const [counter] = [await world.counter(a), await world.counter(b)]
   await world.count(counter, 100)
-  expect(world.bytes('a', '.log')).toBeGreaterThan(35_000)
-  expect(world.bytes('w', '.log')).toBeLessThan(25_000)
+  expect(world.bytes('a', '.seg')).toBeGreaterThan(35_000)
+  expect(world.bytes('w', '.seg')).toBeLessThan(25_000)
 })
 
 test('a witness warns if no server has one', { tags: 'slow' }, async () => {

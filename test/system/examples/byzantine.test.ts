@@ -68,7 +68,7 @@ test('all banks show the same balances after a restart, a replaced key and a dam
   await pay('west', 'north 5', 'north 75, east 99, south 101, west 125')
 
   await banks.south.end()
-  for (const file of readdirSync(at('data/south')).filter(name => name.endsWith('.log'))) {
+  for (const file of readdirSync(at('data/south')).filter(name => name.endsWith('.seg'))) {
     const bytes = readFileSync(at('data/south', file))
     bytes[bytes.length >> 1] ^= 0xff
     writeFileSync(at('data/south', file), bytes)

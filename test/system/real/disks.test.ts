@@ -101,7 +101,7 @@ describe('a process with a faulty disk', () => {
     fiu(c, `enable name=posix/io/sync/fdatasync,failinfo=${constants.errno.EIO}`)
     await send(a, 20, 40)
     expect(await c.ended).toBe(1)
-    expect(c.of('error').at(-1)).toMatchObject({ code: 'ERR_TUTTI_LOG', message: expect.stringMatching(/\.log: EIO/) })
+    expect(c.of('error').at(-1)).toMatchObject({ code: 'ERR_TUTTI_LOG', message: expect.stringMatching(/\.seg: EIO/) })
     expect(await start('c').first('recovered')).toMatchObject({ replayed: 40 })
     await expectAfterRestart(40)
   })

@@ -233,6 +233,11 @@ export class ByzantineJournal {
     if (this.#failure === undefined && !this.#isClosed) this.#port.append([this.#record(null, null, { proof })], false)
   }
 
+  /** See `LogPort.migrate`. */
+  migrate(): void {
+    this.#port.migrate?.()
+  }
+
   #endEpoch(): void {
     this.isEndingEpoch = false
   }
