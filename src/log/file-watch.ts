@@ -21,14 +21,16 @@ export interface WatchedLog {
   /** The header that was written last. */
   lastHeader(): HeaderPlace
   onLost(name: string, loss: 'deleted' | 'truncated or replaced'): void
+  onLockLost(error: unknown): void
 }
 
 /**
  * Notices that another program has deleted, replaced or truncated a file of the log. Writes to such a file succeed,
  * because they use its descriptor. Each poll reads a few bytes of the current segment and of one other file, by name.
+ * It also checks the lock, so that an idle member does not wait for its next write to notice that loss.
  */
 export class FileWatch {
-  readonly #disk: Pick<Disk, 'read'>
+  readonly #disk: Pick<Disk, 'read' | 'checkLock'>
   readonly #timer: StartTimer
   readonly #log: WatchedLog
   #polls = 0
@@ -36,7 +38,7 @@ export class FileWatch {
   #cancel = (): void => {}
   #isClosed = false
 
-  constructor(disk: Pick<Disk, 'read'>, timer: StartTimer, log: WatchedLog) {
+  constructor(disk: Pick<Disk, 'read' | 'checkLock'>, timer: StartTimer, log: WatchedLog) {
     this.#disk = disk
     this.#timer = timer
     this.#log = log
@@ -59,6 +61,11 @@ export class FileWatch {
 
   /** @param header  was written before the last poll ended */
   async #poll(header: HeaderPlace): Promise<void> {
+    try {
+      await this.#disk.checkLock?.()
+    } catch (error) {
+      return this.#log.onLockLost(error)
+    }
     const files = this.#log.files()
     const other = files.length > 1 ? [files[this.#polls++ % (files.length - 1)]] : []
     for (const { name, bytes } of [files.at(-1)!, ...other]) await this.#check(name, bytes - 1, 1, () => true)

@@ -57,7 +57,7 @@ test('an append and a request for a sync in the same turn take one trip', { tags
 async function unsyncable(): Promise<OpenFile> {
   const thread = (await FileThread.start())!
   onTestFinished(() => thread.end())
-  return new OpenFile(thread, await thread.call('open', '/dev/null', 'w'))
+  return new OpenFile(thread, { checkLock: () => undefined }, await thread.call('open', '/dev/null', 'w'))
 }
 
 test.runIf(process.platform === 'linux')('a sync that fails with its write is reported by sync alone', async () => {

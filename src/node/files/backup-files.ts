@@ -1,11 +1,12 @@
 import { randomBytes } from 'node:crypto'
 import { createReadStream, readdirSync, rmSync } from 'node:fs'
-import { lstat, mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises'
+import { chmod, lstat, mkdir, open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { optionError, TuttiError } from '../../base/errors.js'
 import { type BackupSummary, verifyBackup } from '../../log/backup/reader.js'
 import { type Disk, naming } from '../../log/disk.js'
 import { GUARD, isLogFile } from '../../log/segment.js'
+import { PRIVATE_DIRECTORY } from './file-access.js'
 import { openDirectory, readDirectory } from './file-disk.js'
 
 const READ_BYTES = 1_048_576
@@ -78,7 +79,10 @@ export async function createLogDirectory<T>(dir: string, fill: (draft: string) =
     return await undoingOnFailure(removeAll, async () => {
       // An earlier attempt may have been killed.
       await rm(draft, { recursive: true, force: true })
-      await mkdir(draft)
+      // The draft gets the mode and the owner of the directory, because they decide those of its files.
+      await mkdir(draft, PRIVATE_DIRECTORY)
+      await chmod(draft, (await stat(disk.path)).mode)
+      await disk.access.handOver(draft)
       const result = await fill(draft)
       await moveUp(disk, draft)
       await rm(draft, { recursive: true, force: true })

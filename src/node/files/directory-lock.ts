@@ -5,6 +5,7 @@ import { open, readdir, rename, symlink, unlink } from 'node:fs/promises'
 import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { TuttiError } from '../../base/errors.js'
 import { isGone } from '../../log/disk.js'
 
@@ -17,15 +18,31 @@ const UV_FS_O_EXLOCK = 0x10000000
 /** How a file system refuses a socket. Linux answers EPERM for FAT and exFAT. */
 const NO_SOCKETS = ['ENOTSUP', 'EOPNOTSUPP', 'EPERM']
 
+/**
+ * A socket accepts connections only on its own host, so a second host on a shared volume takes a live lock for dead,
+ * and deletes it. The owner therefore changes a file only if it has seen its lock within this time. Whoever deletes a
+ * lock waits twice as long before it reads the log.
+ */
+export const LOCK_LEASE_MS = 50
+
 type Unlock = () => Promise<void>
 
+export interface DirectoryLock {
+  /** The name of its file in the directory. */
+  readonly name: string
+  /** Ends the lock. The end of the process does the same. */
+  readonly unlock: Unlock
+}
+
+export const isLockName = (name: string): boolean => LOCK.test(name)
+
 /**
- * Locks a directory for this process. Returns a function that ends the lock; the end of the process does the same.
+ * Locks a directory for this process.
  *
  * @param fd  a descriptor of the directory
  * @throws TuttiError  ERR_TUTTI_LOG_LOCKED if another process, or another log in this one, has the lock
  */
-export async function lockDirectory(path: string, fd: number): Promise<Unlock> {
+export async function lockDirectory(path: string, fd: number): Promise<DirectoryLock> {
   if (process.platform === 'win32') return lockWithFile(path)
   const name = `lock-${randomBytes(8).toString('hex')}`
   const isShort = (base: string): boolean => Buffer.byteLength(join(base, `${name}.new`)) <= SOCKET_PATH_BYTES_MAX
@@ -43,10 +60,10 @@ export async function lockDirectory(path: string, fd: number): Promise<Unlock> {
 }
 
 /** Node.js has no Unix sockets on Windows. */
-async function lockWithFile(path: string): Promise<Unlock> {
+async function lockWithFile(path: string): Promise<DirectoryLock> {
   try {
     const file = await open(join(path, 'lock'), constants.O_RDWR | constants.O_CREAT | UV_FS_O_EXLOCK)
-    return () => file.close()
+    return { name: 'lock', unlock: () => file.close() }
   } catch (error) {
     throw (error as NodeJS.ErrnoException).code === 'EBUSY' ? locked(path) : error
   }
@@ -59,7 +76,7 @@ async function lockWithFile(path: string): Promise<Unlock> {
  *
  * @param base  a path of the same directory that is short enough for sockets
  */
-async function lockWithSocket(path: string, base: string, name: string): Promise<Unlock> {
+async function lockWithSocket(path: string, base: string, name: string): Promise<DirectoryLock> {
   const close = await listen(join(base, `${name}.new`)).catch(error => {
     throw NO_SOCKETS.includes(error.code) ? withoutSockets(path, error) : error
   })
@@ -70,22 +87,32 @@ async function lockWithSocket(path: string, base: string, name: string): Promise
   try {
     // The socket gets its final name only now, because a socket on which no process listens yet looks dead.
     await rename(join(path, `${name}.new`), join(path, name))
-    for (const other of await readdir(path)) {
-      if (other === name || !LOCK.test(other)) continue
-      if (await isAlive(join(base, other))) throw locked(path)
-      await unlink(join(path, other)).catch(ignoreMissing)
-    }
+    const others = (await readdir(path)).filter(other => other !== name && isLockName(other))
+    for (const other of others) await removeIfDead(path, base, other)
+    if (others.length > 0) await delay(2 * LOCK_LEASE_MS)
   } catch (error) {
     await unlock()
     throw error
   }
-  return unlock
+  return { name, unlock }
+}
+
+async function removeIfDead(path: string, base: string, name: string): Promise<void> {
+  const refusal = await refusalOf(join(base, name))
+  if (refusal === 'EACCES') throw ofAnotherUser(path, name)
+  // Any other error means that a process listens, for example one that is too busy to accept.
+  if (refusal !== 'ECONNREFUSED' && refusal !== 'ENOENT') throw locked(path)
+  await unlink(join(path, name)).catch(error => {
+    if (error.code === 'EPERM') throw ofAnotherUser(path, name)
+    ignoreMissing(error)
+  })
 }
 
 async function listen(path: string): Promise<Unlock> {
   const server = createServer(socket => socket.destroy()).unref()
   // Without `exclusive`, the primary of a cluster would own the socket, and close it when the worker disconnects.
-  await once(server.listen({ path, exclusive: true }), 'listening')
+  // Without `writableAll`, another user would get EACCES, and could not tell that the owner is dead.
+  await once(server.listen({ path, exclusive: true, writableAll: true }), 'listening')
   return () => new Promise(resolve => server.close(() => resolve()))
 }
 
@@ -103,19 +130,23 @@ const locked = (path: string): TuttiError =>
     `Another member uses the log in ${path}: stop it, or give each member a directory of its own.`,
   )
 
-/**
- * Whether a process listens on a socket. Errors other than these two mean that it does, for example as another user.
- */
-function isAlive(path: string): Promise<boolean> {
+/** The lock is from release 0.10 or earlier, or lies in a sticky directory. */
+const ofAnotherUser = (path: string, name: string): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_LOG_LOCKED',
+    `The log in ${path} has a lock of another user, which this process has no permission to check or remove. ` +
+      `If no member uses the log, delete ${join(path, name)}.`,
+  )
+
+/** The code with which a socket refuses a connection, or undefined if it accepts one. */
+function refusalOf(path: string): Promise<string | undefined> {
   return new Promise(resolve => {
     const socket = connect(path)
     socket.once('connect', () => {
       socket.destroy()
-      resolve(true)
+      resolve(undefined)
     })
-    socket.once('error', (error: NodeJS.ErrnoException) => {
-      resolve(error.code !== 'ECONNREFUSED' && error.code !== 'ENOENT')
-    })
+    socket.once('error', (error: NodeJS.ErrnoException) => resolve(error.code))
   })
 }
 

@@ -2,11 +2,11 @@ import type { Stats } from 'node:fs'
 import fs, { type FileHandle } from 'node:fs/promises'
 
 /** The part of `fs.Stats` that can pass between threads. */
-type Status = Pick<Stats, 'dev' | 'ino' | 'mode' | 'size' | 'mtimeMs'>
+type Status = Pick<Stats, 'dev' | 'ino' | 'mode' | 'uid' | 'gid' | 'size' | 'mtimeMs'>
 
 /** Functions of `node:fs` whose arguments and results are small. */
 export interface PlainCalls {
-  open(path: string, flags: number): number
+  open(path: string, flags: number, mode?: number): number
   close(fd: number): void
   ftruncate(fd: number, bytes: number): void
   fsync(fd: number): void
@@ -14,7 +14,7 @@ export interface PlainCalls {
   stat(path: string): Status
   lstat(path: string): Status
   readdir(path: string): string[]
-  mkdir(path: string, options: { recursive: true }): void
+  mkdir(path: string, options: { recursive: true; mode: number }): string | undefined
   rename(from: string, to: string): void
   unlink(path: string): void
   /** Unlike `unlink` on a `FileThread`, it waits until the room of a large file is free. */
@@ -53,8 +53,8 @@ function handleOf(fd: number): FileHandle {
 }
 
 const HANDLE_CALLS = {
-  async open(path: string, flags: number): Promise<number> {
-    const handle = await fs.open(path, flags)
+  async open(path: string, flags: number, mode?: number): Promise<number> {
+    const handle = await fs.open(path, flags, mode)
     handles.set(handle.fd, handle)
     return handle.fd
   },

@@ -1,11 +1,13 @@
 import { constants } from 'node:fs'
-import { mkdir, realpath } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { realpath } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
 import { TuttiError } from '../../base/errors.js'
 import { type Disk, type DiskEntry, type DiskFile, isGone, logError } from '../../log/disk.js'
 import { isLogFile } from '../../log/segment.js'
+import { type FileAccess, PRIVATE_DIRECTORY } from './file-access.js'
 import { type FileCalls, POOL_CALLS } from './file-calls.js'
 import { FileThread } from './file-thread.js'
+import { createDirectory, syncDirectory } from './new-directory.js'
 import { LockedDirectory, type OpenDirectory, openForReading } from './open-directory.js'
 import { OpenFile } from './open-file.js'
 
@@ -14,12 +16,12 @@ import { OpenFile } from './open-file.js'
  * @param wantsThread  whether to use a thread of its own, if there is one to be had, instead of Node's pool
  */
 export async function openDirectory(dir: string, wantsThread = false): Promise<FileDisk> {
-  await mkdir(dir, { recursive: true })
-  // The process may change its working directory, and a deploy may switch a link on the way to the log.
-  const path = await realpath(dir)
   const calls = (wantsThread && (await FileThread.start())) || POOL_CALLS
   let directory: OpenDirectory | undefined
   try {
+    await createDirectory(calls, resolve(dir), PRIVATE_DIRECTORY)
+    // The process may change its working directory, and a deploy may switch a link on the way to the log.
+    const path = await realpath(dir)
     directory = await LockedDirectory.open(path, calls)
     if (wantsThread && calls === POOL_CALLS && 'permission' in process) await checkMaySync(path, directory)
     return new FileDisk(path, directory, calls)
@@ -59,6 +61,14 @@ class FileDisk implements Disk {
 
   get isSerial(): boolean {
     return this.#calls instanceof FileThread
+  }
+
+  get access(): FileAccess {
+    return this.#directory.access
+  }
+
+  async checkLock(): Promise<void> {
+    await this.#directory.checkLock()
   }
 
   async list(folder = ''): Promise<DiskEntry[]> {
@@ -117,9 +127,10 @@ class FileDisk implements Disk {
     const path = join(this.path, name)
     // A new file replaces a link, not the file that the link points to.
     if (bytes === 0 && (await this.#isLink(path))) await this.remove(name)
-    const fd = await this.#calls.call('open', path, constants.O_RDWR | constants.O_CREAT)
-    const file = new OpenFile(this.#calls, fd)
+    const fd = await this.#calls.call('open', path, constants.O_RDWR | constants.O_CREAT, this.access.fileMode)
+    const file = new OpenFile(this.#calls, this.#directory, fd)
     try {
+      if (bytes === 0) await this.access.handOver(path)
       if ((await this.#calls.call('fstat', fd)).size > bytes) await this.#calls.call('ftruncate', fd, bytes)
       return file
     } catch (error) {
@@ -129,12 +140,19 @@ class FileDisk implements Disk {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    if (dirname(to) !== '.') await this.#calls.call('mkdir', join(this.path, dirname(to)), { recursive: true })
-    return this.#calls.call('rename', join(this.path, from), join(this.path, to))
+    await this.checkLock()
+    const folder = dirname(to) === '.' ? undefined : join(this.path, dirname(to))
+    if (folder !== undefined && (await createDirectory(this.#calls, folder, this.access.folderMode)))
+      await this.access.handOver(folder)
+    await this.#calls.call('rename', join(this.path, from), join(this.path, to))
+    this.#directory.onRemoved(from)
+    // Otherwise the next `sync` would store only that the file has left.
+    if (folder !== undefined) await syncDirectory(this.#calls, folder)
   }
 
-  remove(name: string): Promise<void> {
-    return this.#calls.call('unlink', join(this.path, name))
+  async remove(name: string): Promise<void> {
+    await this.checkLock()
+    await this.#calls.call('unlink', join(this.path, name)).finally(() => this.#directory.onRemoved(name))
   }
 
   async removeFolder(folder: string, files: readonly string[]): Promise<void> {

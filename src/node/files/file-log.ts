@@ -35,6 +35,7 @@ export async function openFileLog(options: FileLogOptions): Promise<LogPort> {
   const segmentBytes = asBytes(settings.segmentBytes)
   const disk = await naming({ path: dir }, '', () => openDirectory(dir, true))
   try {
+    await naming(disk, '', () => disk.access.protect(disk.path))
     return await openLog(disk, timer, { ...settings, segmentBytes, sync, salt: randomBytes(4).readUInt32BE() })
   } catch (error) {
     await disk.release()

@@ -1,40 +1,69 @@
 import { constants } from 'node:fs'
-import { messageOf } from '../../base/errors.js'
+import { setTimeout as delay } from 'node:timers/promises'
+import { messageOf, TuttiError } from '../../base/errors.js'
 import { isGone } from '../../log/disk.js'
-import { lockDirectory } from './directory-lock.js'
+import { isLogFile } from '../../log/segment.js'
+import { type DirectoryLock, isLockName, LOCK_LEASE_MS, lockDirectory } from './directory-lock.js'
+import { FileAccess, PRIVATE_DIRECTORY } from './file-access.js'
 import type { FileCalls } from './file-calls.js'
+import { createDirectory } from './new-directory.js'
+
+/** A cleanup that has deleted the lock reaches the files of the log within this time. */
+const CLEANUP_MS = 1_000
 
 /** The directory of a log, as a process holds it. */
 export interface OpenDirectory {
-  /** Makes sure that the path leads to this directory. Rejects with ENOENT if it leads to none. */
+  readonly access: FileAccess
+  /**
+   * Makes sure that the path leads to this directory, and that this process still has the lock. Rejects with ENOENT if
+   * the path leads to no directory, and with ERR_TUTTI_LOG_LOCKED if the lock is lost.
+   */
   ensure(): Promise<void>
+  /** Like `ensure`, but accepts a missing directory. Undefined if the lock has just been seen. */
+  checkLock(): Promise<void> | undefined
+  /** This process has deleted or renamed that file. */
+  onRemoved(name: string): void
   sync(): Promise<void>
   close(): Promise<void>
 }
 
-interface Lock {
+interface Lock extends DirectoryLock {
   readonly fd: number
   readonly dev: number
   readonly ino: number
-  unlock(): Promise<void>
+  readonly access: FileAccess
 }
 
 /** Opens a directory whose log another process may be writing. */
 export async function openForReading(path: string, calls: FileCalls): Promise<OpenDirectory> {
   const fd = await calls.call('open', path, constants.O_DIRECTORY)
-  return { ensure: async () => {}, sync: () => calls.call('fsync', fd), close: () => calls.call('close', fd) }
+  return {
+    access: new FileAccess(await calls.call('fstat', fd)),
+    ensure: async () => {},
+    checkLock: () => undefined,
+    onRemoved() {},
+    sync: () => calls.call('fsync', fd),
+    close: () => calls.call('close', fd),
+  }
 }
 
 /**
- * A directory that no other member can use. If another program deletes it, `ensure` creates and locks a new one. To the
- * log, that looks as if only its files had been deleted.
+ * A directory that no other member can use. If another program deletes it, or deletes the lock together with files of
+ * the log, `ensure` takes a new lock. To the log, that looks as if only its files had been deleted. If the lock alone
+ * is gone, another member may have written the log meanwhile, so this one must never touch it again.
  */
 export class LockedDirectory implements OpenDirectory {
+  access: FileAccess
   readonly #path: string
   readonly #calls: FileCalls
   /** The last one is current. Earlier ones stay open, because a sync may be using them. */
   readonly #locks: Lock[]
+  /** The segments and checkpoints that have been seen under the current lock, and should still be there. */
+  readonly #files = new Set<string>()
   #ensuring: Promise<void> | undefined
+  /** When the last check began that has ended. */
+  #checkedAtMs = Number.NEGATIVE_INFINITY
+  #loss: TuttiError | undefined
 
   static async open(path: string, calls: FileCalls): Promise<LockedDirectory> {
     return new LockedDirectory(path, calls, await lock(path, calls))
@@ -44,13 +73,29 @@ export class LockedDirectory implements OpenDirectory {
     this.#path = path
     this.#calls = calls
     this.#locks = [first]
+    this.access = first.access
   }
 
   ensure(): Promise<void> {
+    if (this.#loss !== undefined) return Promise.reject(this.#loss)
+    const beginMs = performance.now()
     this.#ensuring ??= this.#ensure().finally(() => {
       this.#ensuring = undefined
+      this.#checkedAtMs = beginMs
     })
     return this.#ensuring
+  }
+
+  checkLock(): Promise<void> | undefined {
+    if (this.#loss === undefined && performance.now() - this.#checkedAtMs < LOCK_LEASE_MS) return undefined
+    // Other errors, such as a lack of descriptors, say nothing about the lock. The open files can still be written.
+    return this.ensure().catch(error => {
+      if (error === this.#loss) throw error
+    })
+  }
+
+  onRemoved(name: string): void {
+    this.#files.delete(name)
   }
 
   sync(): Promise<void> {
@@ -69,13 +114,47 @@ export class LockedDirectory implements OpenDirectory {
     const held = this.#locks.at(-1)
     // After `close`, the directory may have another owner.
     if (held === undefined) return
-    const found = await this.#calls.call('stat', this.#path).catch(error => {
-      if (!isGone(error)) throw error
-    })
-    if (found?.dev === held.dev && found.ino === held.ino) return
+    let names = await this.#namesIn(held)
+    if (names?.includes(held.name)) {
+      for (const name of names) if (isLogFile(name)) this.#files.add(name)
+      return
+    }
+    if (!this.#isCleanedUp(names) && !names!.some(isLockName)) {
+      await delay(CLEANUP_MS)
+      names = await this.#namesIn(held)
+    }
+    if (this.#isCleanedUp(names)) return this.#lockAgain()
+    this.#loss = lockLost(this.#path)
+    throw this.#loss
+  }
+
+  /**
+   * Undefined if the path no longer leads to that directory. It lists the files, because a network file system answers
+   * a question about one name from its cache.
+   */
+  async #namesIn(held: Lock): Promise<string[] | undefined> {
     try {
-      await this.#calls.call('mkdir', this.#path, { recursive: true })
+      const [calls, path] = [this.#calls, this.#path]
+      const [{ dev, ino }, names] = await Promise.all([calls.call('stat', path), calls.call('readdir', path)])
+      return dev === held.dev && ino === held.ino ? names : undefined
+    } catch (error) {
+      if (isGone(error)) return undefined
+      throw error
+    }
+  }
+
+  /** @param names  they lack this member's lock */
+  #isCleanedUp(names: readonly string[] | undefined): boolean {
+    if (names === undefined) return true
+    return !names.some(isLockName) && !(names.some(isLogFile) && this.#files.isSubsetOf(new Set(names)))
+  }
+
+  async #lockAgain(): Promise<void> {
+    try {
+      await createDirectory(this.#calls, this.#path, PRIVATE_DIRECTORY)
       this.#locks.push(await lock(this.#path, this.#calls))
+      this.access = this.#locks.at(-1)!.access
+      this.#files.clear()
     } catch (cause) {
       const reason = `the directory was deleted, and no new one can be used (${messageOf(cause)})`
       throw Object.assign(new Error(reason, { cause }), { code: 'ENOENT' })
@@ -83,11 +162,18 @@ export class LockedDirectory implements OpenDirectory {
   }
 }
 
+const lockLost = (path: string): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_LOG_LOCKED',
+    `This member has lost its lock on the log in ${path}, and stops. A member on another host may share that ` +
+      'directory, or another program has deleted the lock. Give each member a directory of its own, on a local disk.',
+  )
+
 async function lock(path: string, calls: FileCalls): Promise<Lock> {
   const fd = await calls.call('open', path, constants.O_DIRECTORY)
   try {
-    const { dev, ino } = await calls.call('fstat', fd)
-    return { fd, dev, ino, unlock: await lockDirectory(path, fd) }
+    const status = await calls.call('fstat', fd)
+    return { fd, dev: status.dev, ino: status.ino, access: new FileAccess(status), ...(await lockDirectory(path, fd)) }
   } catch (error) {
     await calls.call('close', fd)
     throw error

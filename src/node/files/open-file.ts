@@ -1,9 +1,11 @@
 import type { DiskFile } from '../../log/disk.js'
 import type { FileCalls } from './file-calls.js'
+import type { OpenDirectory } from './open-directory.js'
 
 /** A file that is open for writing. */
 export class OpenFile implements DiskFile {
   readonly #calls: FileCalls
+  readonly #directory: Pick<OpenDirectory, 'checkLock'>
   /** -1 once the file is closed, because the system gives the number to another file. */
   #fd: number
   /** The last write has done the work of the next `sync`. */
@@ -11,7 +13,8 @@ export class OpenFile implements DiskFile {
   /** The system reports lost data only once. `write` must not throw this, because its caller may try again. */
   #syncError: Error | undefined
 
-  constructor(calls: FileCalls, fd: number) {
+  constructor(calls: FileCalls, directory: Pick<OpenDirectory, 'checkLock'>, fd: number) {
+    this.#directory = directory
     this.#calls = calls
     this.#fd = fd
   }
@@ -21,6 +24,7 @@ export class OpenFile implements DiskFile {
     // rest does.
     let rest = pieces
     for (let offset = at; rest.length > 0;) {
+      await this.#directory.checkLock()
       const { bytes, sync } = await this.#calls.write(this.#fd, rest, offset, willSync)
       this.#isSynced = sync !== undefined
       this.#syncError ??= sync?.error
@@ -33,6 +37,8 @@ export class OpenFile implements DiskFile {
     if (this.#isSynced) this.#isSynced = false
     else await this.#calls.sync(this.#fd)
     if (this.#syncError !== undefined) throw this.#syncError
+    // A member that has taken the directory meanwhile may not have seen these bytes.
+    await this.#directory.checkLock()
   }
 
   async close(): Promise<void> {
