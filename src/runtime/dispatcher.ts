@@ -8,7 +8,7 @@ import type { ReadAhead } from './unread/read-ahead.js'
 
 /** A channel that the application has open. */
 interface OpenChannel {
-  readonly id: ChannelId
+  readonly channelId: ChannelId
   readonly events: EventQueue
 }
 
@@ -90,7 +90,7 @@ export class Dispatcher {
   /** Adds messages to their channel, behind the events that have come before them. */
   relay(delivery: Delivery): void {
     const channel = this.#channels.get(delivery.channel)
-    const isOpen = channel !== undefined && doChecksAgree(channel.id.check, delivery.check)
+    const isOpen = channel !== undefined && doChecksAgree(channel.channelId.check, delivery.check)
     if (!isOpen) return this.#context.unread.consume(delivery)
     const queue = channel.events
     if (queue.discarder?.take(delivery)) return

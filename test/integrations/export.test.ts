@@ -3,6 +3,7 @@ import { type Export, type Exported, type ExportStream, exportTo } from 'tutti/e
 import { SeededRandom, type Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { ExportBacklog } from '../../src/integrations/export/backlog.js'
+import { HERE, THERE } from '../setup/namesakes.js'
 import { listen, membersOf, newWorld } from '../setup/world.js'
 import { SOAK } from '../tier.js'
 import { allowWarnings, guardedLogger } from '../warnings/warnings.js'
@@ -202,6 +203,20 @@ describe('an export', () => {
     await sim.until(a.channel('sales').send('after', SAFE))
     await sim.run(100)
     expect(stream.texts).toEqual(['sale'])
+  })
+
+  test('of a channel takes no message of another one with the same tag from a log', { tags: 'slow' }, async () => {
+    const start = (name: string) => sim.join('orders', { name, packetBytes: 512, log: { dir: name } })
+    const groups = [await start('a'), await start('b')]
+    const channels = [HERE, THERE].map((name, i) => groups[i].channel(name).on('message', () => {}))
+    for (const text of ['1', '2'.repeat(2_000)])
+      for (const channel of channels) await sim.until(channel.send(`${channel.name} ${text}`))
+    // It gets its log from one of the others.
+    const late = exportTo((await start('c')).channel(THERE), stream)
+    await sim.until(late.ready)
+    for (const group of groups) await sim.until(group.leave())
+    await sim.until(late.flush())
+    expect(stream.texts).toEqual([`${THERE} 1`, `${THERE} ${'2'.repeat(2_000)}`])
   })
 
   test('survives a crash of all members that keep logs', { tags: 'slow' }, async () => {

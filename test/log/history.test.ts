@@ -9,6 +9,7 @@ import { encodeRecord } from '../../src/log/record.js'
 import { Journal } from '../../src/runtime/journal.js'
 import { SeededRandom } from '../../src/sim/random.js'
 import { fromHex } from '../../src/wire/bytes.js'
+import { OF_GROUP } from '../../src/wire/channel-id.js'
 import { encodeView } from '../../src/wire/view-codec.js'
 import { incarnationOf, viewOf } from '../protocol/membership/views.js'
 import { simHost } from './hosts.js'
@@ -73,7 +74,7 @@ test.each(Array.from({ length: 100 }, (_, seed) => seed))(
       const { port, persisted, last } = journal
       const read: number[] = []
       await journal.whenWritten(last)
-      for await (const { index, data } of channelMessages(port, persisted, 0, { from: 1, upTo: last }))
+      for await (const { index, data } of channelMessages(port, persisted, OF_GROUP, { from: 1, upTo: last }))
         if (index > persisted.trimmedIndex) read.push(Buffer.from(data).readUInt32BE())
       expect([persisted.index, persisted.checkpointIndex]).toEqual([model.values.length, model.checkpoint.index])
       expect(persisted.trimmedIndex).toBeLessThanOrEqual(model.checkpoint.index)

@@ -6,7 +6,6 @@ import { warnOfForeignGroup } from '../../base/foreign-group.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
 import { APPROXIMATE, EXPORT_PREFIX, FOLLOWS } from '../../services/machines/contract.js'
-import { channelTag } from '../../wire/channel-tags.js'
 import { warn } from '../reporter.js'
 import { listenTo } from '../shared-listeners.js'
 import { ExportBacklog, type Exported } from './backlog.js'
@@ -159,7 +158,7 @@ export class Export extends EventEmitter<ExportEvents> {
         return undefined
       },
       [FOLLOWS]: {
-        tag: 'group' in source ? channelTag(source.name) : 0,
+        channel: source.channelId,
         take: messages => backlog.backfill(exported(messages), group.signal),
       },
       snapshot: () => backlog.snapshot(),

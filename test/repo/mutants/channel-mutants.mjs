@@ -38,7 +38,7 @@ export const channelMutants = [
   {
     name: 'channels: takes the messages of another channel with the same tag',
     file: 'src/runtime/dispatcher.ts',
-    find: ' && doChecksAgree(channel.id.check, delivery.check)',
+    find: ' && doChecksAgree(channel.channelId.check, delivery.check)',
     replace: '',
     tests: ['test/group/channel-names.test.ts'],
   },
@@ -69,5 +69,12 @@ export const channelMutants = [
     find: 'hasFeature(view, CHANNEL_CHECKS)',
     replace: 'true',
     tests: ['test/compat/channel-names.test.ts'],
+  },
+  {
+    name: 'channels: logs no check',
+    file: 'src/runtime/journal.ts',
+    find: ', delivery.check)',
+    replace: ')',
+    tests: ['test/integrations/export.test.ts'],
   },
 ]
