@@ -3,7 +3,7 @@
 //
 // The check of a channel is a message of its own, on a reserved channel, before the channel's first run in the block.
 // Release 0.10 drops that message, but gives it an index as this release does. Any other form would make the block
-// malformed there. The members would then disagree on the history, and they have no view in which to agree on a feature.
+// malformed there. The members would then disagree on the history, because they negotiate no features.
 import { PREFIX_BYTES } from '../../base/message.js'
 import { CHECK_BYTES, readCheck, writeCheck } from '../../wire/channel-id.js'
 import { channelTag, type ReservedChannel, TAG_BYTES } from '../../wire/channel-tags.js'
