@@ -333,6 +333,13 @@ export interface LogPort {
    *   that the previous release refuses.
    */
   migrate?(): void
+  /** @internal After `lost`: only a checkpoint that covers the record with this number can make the log whole. */
+  readonly lostUpTo?: number | undefined
+  /**
+   * @internal After `lost`: makes the log begin with that checkpoint, and deletes what is left of the older files.
+   *   Resolves to false if the checkpoint is too old, or if files were lost again.
+   */
+  mend?(checkpoint: number): Promise<boolean>
   /** Reads what is intact of a damaged log. */
   remains?(): AsyncIterable<LogRemains>
   /**

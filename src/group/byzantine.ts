@@ -17,7 +17,13 @@ import { MEMBERS_CHANNEL, Reconfigurer } from '../services/byzantine/reconfigure
 import { BYZANTINE_STATES_CHANNEL, ByzantineReplicas } from '../services/byzantine/replicas.js'
 import { CheckpointRetry } from '../services/checkpoint/retry.js'
 import { LogWarnings } from '../services/checkpoint/warnings.js'
-import { HEALING_WAIT_MS_MAX, warnOfDamagedLog, warnOfReplacement } from '../services/log-healer.js'
+import {
+  HEALING_WAIT_MS_MAX,
+  RESCUE_PLAN,
+  warnOfDamagedLog,
+  warnOfReplacement,
+  warnOfRescue,
+} from '../services/log-healer.js'
 import type { Mode, ModeHost, ModeServices } from './mode.js'
 
 export function rosterOf(options: CheckedOptions, { signatures, log }: Ports): Roster {
@@ -103,6 +109,14 @@ function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices
     onDamagedLogInTheWay: outcome => warnOfDamagedLog(context.reporter, outcome),
     onReplaced: aside => {
       warnOfReplacement(context.reporter, aside)
+      disk.onCondition('sound')
+    },
+    onLost: ({ message }) => {
+      context.reporter.warn('TUTTI_LOG_DAMAGED', `${withoutRemedy(message)} ${RESCUE_PLAN}`)
+      disk.onCondition('lost')
+    },
+    onRewritten: () => {
+      warnOfRescue(context.reporter)
       disk.onCondition('sound')
     },
     failed: onLogError,

@@ -74,6 +74,10 @@ const DAMAGED =
 export const blamingDamage = (pending: Pending | null): Pending | null =>
   pending?.call === 'join' ? { ...pending, reason: 'log', remedy: DAMAGED } : pending
 
+/** A change that is not confirmed holds up all events after it, so the usual reasons would mislead. */
+export const blamingLoss = (pending: Pending | null, remedy: string): Pending | null =>
+  pending === null || pending.reason === 'no-quorum' ? pending : { ...pending, reason: 'log', remedy }
+
 /** Writes, locks and leaders wait while the view is smaller than `quorumMin`, or provisional. So may safe sends. */
 function tooFewVoters(call: Waiting['call'], context: MemberContext): Pending | null {
   const { options, engine } = context

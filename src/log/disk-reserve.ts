@@ -49,6 +49,11 @@ export class DiskReserve {
     if (!this.#hasReserve) this.#becomeFull()
   }
 
+  /** Another program may have deleted the reserve. */
+  async restore(): Promise<void> {
+    if (!this.#isFull && !this.#isClosed) await this.start()
+  }
+
   /**
    * Repeats `write` until it finds room. Rejects with its error if that takes too long, and at once with any other
    * error.

@@ -99,6 +99,12 @@ export const isDamage = (error: unknown): error is TuttiError =>
 /** Whether a path leads to nothing. ENOTDIR says that a file has taken the place of a directory on the way. */
 export const isGone = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes((error as { code: string }).code)
 
+/** Removes a file that another program may have deleted already. */
+export const removeIfPresent = (disk: Pick<Disk, 'remove'>, name: string): Promise<void> =>
+  disk.remove(name).catch(error => {
+    if (!isGone(error)) throw error
+  })
+
 /** Wraps an error of the system in one that names the file. */
 export function logError({ path }: Pick<Disk, 'path'>, name: string, cause: unknown): TuttiError {
   if (cause instanceof TuttiError) return cause

@@ -128,9 +128,11 @@ export class LogWriter {
     return done
   }
 
-  /** Continues in a new segment at once. It also shows the next start that records are missing before it. */
+  /**
+   * The current segment is lost, so a block begins a new one at once. It also shows the next start that records are
+   * missing before it.
+   */
   abandonSegment(): void {
-    this.#files.abandonSegment()
     this.#isMarkDue = true
     this.#write()
   }
@@ -213,9 +215,9 @@ export class LogWriter {
       while (this.#isSyncDue && this.#failure === undefined) {
         this.#isSyncDue = false
         const upTo = this.#written
-        if (upTo === this.#synced) continue
+        if (upTo === this.#synced && !this.#files.isSyncDue) continue
         await this.#files.sync()
-        this.#onSynced(upTo)
+        if (upTo > this.#synced) this.#onSynced(upTo)
       }
     } catch (error) {
       this.fail(error)

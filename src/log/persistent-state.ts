@@ -73,6 +73,9 @@ export class PersistentState {
   /** The random number of this log, to which a seat can belong: the first incarnation that has written it. */
   seat: string | undefined
 
+  /** How the application's state got into the newest checkpoint, if it is there. */
+  applicationState: 'absent' | 'from snapshot' | 'explicit' = 'absent'
+
   #at: Positions = { index: 0, trimmedIndex: 0, checkpointIndex: 0, applicationIndex: 0, beginIndex: undefined }
   #replacement = NO_REPLACEMENT
   /** From the oldest to the newest. */
@@ -240,12 +243,14 @@ export class PersistentState {
   /** A checkpoint has these states. They contain no message that the log lacks. */
   onCheckpoint(states: tutti.CheckpointHeader.$Properties): void {
     this.#at.checkpointIndex = Math.max(this.checkpointIndex, lastIndexIn(states))
+    this.applicationState = applicationStateIn(states)
   }
 
   /** The log's messages continue from these states. */
   rebase(states: tutti.CheckpointHeader.$Properties): void {
     this.#at.trimmedIndex = (states.index ?? 0) - (states.lag ?? 0)
     this.#at.checkpointIndex = lastIndexIn(states)
+    this.applicationState = applicationStateIn(states)
   }
 
   /** A checkpoint has replaced the records up to number `upTo`, and the messages up to index `from`. */
@@ -349,6 +354,12 @@ export class PersistentState {
 /** Index of the last message that is part of any state in a checkpoint. */
 export const lastIndexIn = ({ index, replicas }: tutti.CheckpointHeader.$Properties): number =>
   Math.max(index ?? 0, ...(replicas ?? []).map(replica => replica.index ?? 0))
+
+const applicationStateIn = ({
+  stateless,
+  fromSnapshot,
+}: tutti.CheckpointHeader.$Properties): PersistentState['applicationState'] =>
+  stateless ? 'absent' : fromSnapshot ? 'from snapshot' : 'explicit'
 
 /** The lineages of the views in a part of a damaged log. */
 export function lineagesIn(remains: LogRemains): string[] {

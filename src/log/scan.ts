@@ -23,6 +23,8 @@ export interface Segment {
   name: string
   readonly first: number
   bytes: number
+  /** Another program has deleted, replaced or truncated the file. */
+  isLost?: true
 }
 
 /** The place at which the intact part of a log ends, if its files go on beyond it. */

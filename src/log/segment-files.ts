@@ -1,5 +1,6 @@
-import { BLOCK_HEADER_BYTES, type EncodedBlock } from './block.js'
-import { type Disk, type DiskFile, isFullError, isGone, logError, naming } from './disk.js'
+import type { LogEntry } from '../base/ports.js'
+import { BLOCK_HEADER_BYTES, type EncodedBlock, encodeBlock } from './block.js'
+import { type Disk, type DiskFile, isFullError, isGone, logError, naming, removeIfPresent } from './disk.js'
 import type { HeaderPlace } from './file-watch.js'
 import type { Segment } from './scan.js'
 import { encodeFileHeader, FILE_HEADER_BYTES, type FileKind, fileName, formerName, hasFormerName } from './segment.js'
@@ -39,8 +40,6 @@ export class SegmentFiles {
   /** Full segments, open until their sync. */
   readonly #full: OpenFile[] = []
   #isEnding = false
-  /** The file of the current segment is lost, so any further block begins a new one. */
-  #isAbandoned = false
   /** The offset of the last header in the current segment. */
   #lastHeaderAt = 0
   /** The block of which a failed write may have left a part. Only the same block, in the same place, covers that. */
@@ -83,8 +82,52 @@ export class SegmentFiles {
     return { name: this.#current.segment.name, at: this.#lastHeaderAt }
   }
 
-  abandonSegment(): void {
-    this.#isAbandoned = true
+  /** Whether the file of the current segment is lost, so that any further block begins a new one. */
+  get isAbandoned(): boolean {
+    return this.#current.segment.isLost === true
+  }
+
+  onLost(name: string): void {
+    for (const segment of this.segments) if (segment.name === name) segment.isLost = true
+  }
+
+  /**
+   * Deletes the last lost segment and all before it. Call it in a turn. Resolves to false, and does nothing, if the
+   * records from number `from` on are neither in the remaining segments nor spare.
+   * @param spare  returns the records that the remaining segments lack
+   */
+  async dropLost(from: number, spare: (end: number) => readonly LogEntry[] | undefined): Promise<boolean> {
+    const needed = this.segments.map(segment => ({ ...segment }))
+    const sizes = new Map((await this.#disk.list()).map(({ name, bytes }) => [name, bytes]))
+    for (const { name, bytes } of needed) if ((sizes.get(name) ?? 0) < bytes) this.onLost(name)
+    if (this.isAbandoned) return false
+    const count = this.segments.findLastIndex(({ isLost }) => isLost) + 1
+    const entries = spare(this.segments[count].first)
+    if (entries === undefined) return false
+    for (const segment of this.segments.slice(0, count)) {
+      segment.isLost = true
+      await removeIfPresent(this.#disk, segment.name)
+    }
+    const rewritten = entries.length > 0 ? [await this.#writeSegment(from, entries)] : []
+    this.segments.splice(0, count, ...rewritten)
+    return true
+  }
+
+  async #writeSegment(first: number, entries: readonly LogEntry[]): Promise<Segment> {
+    const name = this.#nameOf(first)
+    const { pieces, bytes } = encodeBlock(entries, first, first - 1, this.identity.salt)
+    // An earlier attempt may have left the file.
+    await removeIfPresent(this.#disk, name)
+    const file = await createFile(this.#disk, name, 'segment', first, this.identity)
+    await file
+      .write(pieces, FILE_HEADER_BYTES)
+      .then(() => file.sync())
+      .finally(() => file.close())
+    return { name, first, bytes: FILE_HEADER_BYTES + bytes }
+  }
+
+  #nameOf(first: number): string {
+    return hasFormerName(this.#current.segment.name) ? formerName(first) : fileName('segment', first)
   }
 
   /**
@@ -149,7 +192,7 @@ export class SegmentFiles {
     const { bytes, first: begin } = this.segments.at(-1)!
     const isFull = bytes + block.bytes > this.#segmentBytes || (this.#isEnding && block.bytes > BLOCK_HEADER_BYTES)
     const isOutdated = this.#isOutdated && block.bytes > BLOCK_HEADER_BYTES
-    if ((isFull || isOutdated || this.#isAbandoned) && first > begin) await this.inTurn(() => this.#roll(first))
+    if (this.isAbandoned || ((isFull || isOutdated) && first > begin)) await this.inTurn(() => this.#roll(first))
     else if (isOutdated) await this.inTurn(() => this.#rewriteHeader(first))
   }
 
@@ -178,16 +221,20 @@ export class SegmentFiles {
         this.#onSync = resolve
       })
     }
-    const name = hasFormerName(this.#current.segment.name) ? formerName(first) : fileName('segment', first)
+    const name = this.#nameOf(first)
+    // A lost segment without records begins again under its name.
+    const isAgain = first === this.#current.segment.first
+    if (isAgain) await removeIfPresent(this.#disk, name)
     const file = await createFile(this.#disk, name, 'segment', first, this.identity).catch(error => {
       if (!isGone(error)) throw error
     })
     // The directory is gone. The open file keeps the member running, whose memory may hold the last copy of the data.
     if (file === undefined) return
-    this.#isEnding = this.#isAbandoned = this.#isOutdated = false
+    this.#isEnding = this.#isOutdated = false
     this.#lastHeaderAt = 0
     this.#full.push(this.#current)
     this.#current = { segment: { name, first, bytes: FILE_HEADER_BYTES }, file }
+    if (isAgain) this.segments.pop()
     this.segments.push(this.#current.segment)
   }
 }

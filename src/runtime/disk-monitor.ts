@@ -8,8 +8,11 @@ const TIMEOUT_FACTOR_MAX = 8
 /** The original limit applies again once no call has exceeded it for this long. */
 const STEADY_MS = 600_000
 
-/** A `damaged` log still serves. The member stays out of the group with a `retired` one. */
-export type LogCondition = 'sound' | 'damaged' | 'retired'
+/**
+ * A `damaged` log still serves. A `lost` one lacks files, and confirms nothing. The member stays out of the group with
+ * a `retired` one.
+ */
+export type LogCondition = 'sound' | 'damaged' | 'lost' | 'retired'
 
 /** Whether the log cannot be written with that fault. */
 export const isBlocking = (fault: DiskFault | null | undefined): fault is 'hung' | 'full' =>
@@ -48,7 +51,7 @@ export class DiskMonitor implements DiskHealth {
   }
 
   get isDoubtful(): boolean {
-    return this.#full !== null || this.#stalledMs >= LATE_MS
+    return this.#full !== null || this.#stalledMs >= LATE_MS || this.#condition === 'lost'
   }
 
   get hasFailed(): boolean {

@@ -47,6 +47,7 @@ export interface DriverSink {
   /** See `JournalHost.onDamaged`. */
   onLogDamage?(error: TuttiError): boolean
   onLogLoss?(error: TuttiError): boolean
+  onLogMended?(): void
   /** See `DamagedLogHandler.report`. */
   onDamagedLogInTheWay?(outcome: DamagedLogOutcome): void
   /** The log cannot be written any more. A member that forgets its votes can harm the group, so it ends now. */
@@ -109,6 +110,7 @@ export class Driver {
       stalled: ms => sink.disk?.onStall(ms),
       onDamaged: error => sink.onLogDamage?.(error) ?? false,
       onLost: error => sink.onLogLoss?.(error) ?? false,
+      onMended: () => sink.onLogMended?.(),
       onDamagedLogInTheWay: outcome => sink.onDamagedLogInTheWay?.(outcome),
       failed: error => sink.onLogError(error),
     })

@@ -50,16 +50,48 @@ const FATES: Record<string, (dir: string) => void> = {
   },
 }
 
-describe.each(Object.entries(FATES))('a directory is %s', (_, befall) => {
-  test('and the servers whose logs were all in it keep serving', { timeout: 30_000 }, async () => {
-    const { maps, errors } = await startServers(`${root}/data`)
-    befall(`${root}/data`)
-    await expect.poll(faults, { timeout: 10_000 }).toEqual(['damaged', 'damaged', 'damaged'])
-    await maps[1].set('pears', 2)
-    await expect.poll(() => maps.map(map => map.size)).toEqual([2, 2, 2])
-    expect(errors).toEqual([])
-  })
+async function expectAfterRestart(entries: object): Promise<void> {
+  await Promise.all(groups.map(group => group.leave()))
+  const { maps } = await startServers(`${root}/data`)
+  expect(Object.fromEntries(maps[0])).toEqual(entries)
+}
 
+const whenRewritten = () =>
+  expect.poll(async () => (await warningsOf('TUTTI_LOG_REPLACED')).length, { timeout: 15_000 }).toBe(3)
+
+test.each(['deleted', 'moved away', 'emptied'])(
+  'servers whose directories are all %s write their logs again, and lock them',
+  { timeout: 40_000 },
+  async fate => {
+    const { maps, errors } = await startServers(`${root}/data`)
+    await maps[0].set('plums', 3)
+    for (const group of groups) await group.checkpoint()
+    if (fate !== 'emptied') FATES[fate](`${root}/data`)
+    else for (const path of fs.globSync(`${root}/data/*/*`)) remove(path)
+    await whenRewritten()
+    await maps[1].set('pears', 2)
+    expect([errors, faults()]).toEqual([[], [null, null, null]])
+    expect(fs.readdirSync(`${root}/data/a`)).toEqual(expect.arrayContaining(['0000000000000000.log', 'reserve']))
+    const rival = openFileLog({ dir: `${root}/data/a`, group: 'shop' })
+    await expect(rival).rejects.toMatchObject({ code: 'ERR_TUTTI_LOG_LOCKED' })
+    await expectAfterRestart({ apples: 1, pears: 2, plums: 3 })
+  },
+)
+
+test('servers without a directory confirm nothing, and go on once it can be created', { timeout: 60_000 }, async () => {
+  const { maps, errors } = await startServers(`${root}/data`)
+  FATES['deleted for good'](`${root}/data`)
+  await expect.poll(faults, { timeout: 10_000 }).toEqual(['damaged', 'damaged', 'damaged'])
+  const write = maps[1].set('pears', 2)
+  expect(await Promise.race([write, delay(2_000, 'waits')])).toBe('waits')
+  expect([maps[2].get('apples'), errors]).toEqual([1, []])
+  remove(`${root}/data`)
+  await write
+  await whenRewritten()
+  await expectAfterRestart({ apples: 1, pears: 2 })
+})
+
+describe.each(Object.entries(FATES))('a directory is %s', (_, befall) => {
   test('and its log continues beyond the end of a segment', async () => {
     const log = await openFileLog({ dir: `${root}/data/a`, group: 'shop', segmentBytes: 4_096 })
     const writer = toolWriter(log)
@@ -75,6 +107,9 @@ describe.each(Object.entries(FATES))('a directory is %s', (_, befall) => {
 
 test('a server whose directory is deleted gets a new log, and locks that', { timeout: 40_000 }, async () => {
   const { maps, errors } = await startServers(root)
+  // No checkpoint from memory can replace this message.
+  for (const group of groups) group.on('message', () => {})
+  await groups[0].send('order', { durable: true })
   remove(`${root}/c`)
   await expect.poll(() => faults()[2], { timeout: 10_000 }).toBe('damaged')
   await expect.poll(() => faults()[2], { timeout: 25_000 }).toBe(null)

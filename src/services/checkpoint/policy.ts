@@ -69,12 +69,12 @@ export class CheckpointPolicy {
 
   /** The log has grown. */
   poll(): void {
-    const { persisted, isIncomplete } = this.#journal
+    const { persisted, isIncomplete, isLost } = this.#journal
     const { bytes } = persisted.records
     // An empty log has replaced a damaged one.
     if (this.#journal.former !== undefined) this.#schedule()
     const isRequested = this.#states.requests > this.#requests.tried && this.#checkpointBytes < Infinity
-    if ((bytes < this.#dueBytes && !isRequested) || isIncomplete) return
+    if ((bytes < this.#dueBytes && !isRequested) || isIncomplete || isLost) return
     if (this.#isBusy) {
       if (this.#checkpoints.awaitsApplication) this.#reportIfLarge('unread', bytes - this.#dueBytes)
       return

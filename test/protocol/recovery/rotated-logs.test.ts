@@ -10,6 +10,9 @@ import { allowWarnings, warningsOf } from '../../warnings/warnings.js'
 
 allowWarnings('TUTTI_LOG_DAMAGED', 'TUTTI_LOG_REPLACED', 'TUTTI_WAITING')
 
+/** Without the option `state`, no checkpoint from memory can replace this message. */
+const ONLY_IN_THE_LOG = 'order'
+
 const bytesOf = (disk: SimDisk, file: string) => disk.files.get(file)!.read(0, Infinity)
 const segmentsOf = (disk: SimDisk) => logFilesOf(disk).filter(file => file.endsWith('.seg'))
 
@@ -49,6 +52,7 @@ const sizeAt = async (site: Site, host: string) =>
 describe.each(Object.keys(JOBS))('after %s', job => {
   test.each([true, false])('a running server notices, and gets a new log (writes follow: %s)', async writes => {
     const { site, map, diskOf, rotate } = await stocked('logs')
+    await site.until(site.confirm('a', ONLY_IN_THE_LOG))
     rotate('c', job)
     if (writes) await site.until(map.set('later', 1))
     await site.run(2_100)
@@ -62,33 +66,26 @@ describe.each(Object.keys(JOBS))('after %s', job => {
     expect(await sizeAt(site, 'c')).toBe(writes ? 4 : 3)
   })
 
-  test('servers that have all lost their logs keep serving, and begin no empty group', async () => {
-    const { site, map, rotate } = await stocked('logs')
-    rotate('abc', job)
-    await site.run(10_000)
-    expect(site.all.map(group => group.stats().diskFault)).toEqual(['damaged', 'damaged', 'damaged'])
-    expect([await site.resolves(map.set('later', 1)), await warningsOf('TUTTI_LOG_REPLACED')]).toEqual([true, []])
-    site.kill('abc')
-    await expect(site.until(site.boot('abc'))).rejects.toMatchObject({ code: 'ERR_TUTTI_LOG_CORRUPT' })
-  })
-
-  test('a Byzantine member stops, and gets a new log when it starts again', async () => {
-    const { site, rotate } = await stocked('byzantine')
-    const errors: unknown[] = []
-    site.groups.c.on('error', ({ code }) => errors.push(code))
-    rotate('c', job)
+  test.each(['logs', 'serve', 'byzantine'] as const)('all members write their logs again (%s)', async form => {
+    allowWarnings('TUTTI_LOG_ROTATED')
+    const { site, map, rotate } = await stocked(form)
+    const hosts = FORMS[form].apps
+    rotate(hosts, job)
     await site.run(2_100)
-    expect(errors).toEqual(['ERR_TUTTI_LOG_CORRUPT'])
-    await site.until(site.boot('c'))
-    expect(await sizeAt(site, 'c')).toBe(3)
+    await site.until(map.set('later', 1))
+    site.kill(hosts)
+    await site.until(site.boot(hosts))
+    expect(await sizeAt(site, 'c')).toBe(4)
   })
 
   test('a member that cannot get a new log stops', async () => {
+    allowWarnings('TUTTI_EXCLUDED')
     const { site, rotate } = await stocked('default', { log: { dir: 'log' }, expect: 1, quorumMin: 1 })
+    await site.until(site.confirm('a', ONLY_IN_THE_LOG))
     const errors: string[] = []
     site.groups.c.on('error', ({ code, message }) => errors.push(`${code}: ${message}`))
     rotate('c', job)
-    await site.run(2_100)
+    await site.run(7_000)
     expect(errors).toEqual([expect.stringMatching(/^ERR_TUTTI_LOG_CORRUPT: .*keep log rotation/)])
     expect(site.groups.a.view.members).toHaveLength(2)
   })
@@ -104,7 +101,7 @@ test.each([
   const events: string[] = []
   for (const group of site.all) for (const event of ['error', 'left']) group.on(event, () => events.push(event))
   const [handler] = start.mock.lastCall!
-  for (let i = 0; i < 2; i++) handler.lost(new TuttiError('ERR_TUTTI_LOG_CORRUPT', 'a file is gone'))
+  for (let i = 0; i < 2; i++) handler.failed(new TuttiError('ERR_TUTTI_LOG', 'the disk is gone'))
   await site.run(2_000)
   expect(events).toEqual(['error', 'left'])
 })

@@ -12,7 +12,6 @@ import {
   type ClaimBatch,
   JOURNAL_RECORD,
   type JournalRecord,
-  type SnapshotPart,
   type VoterRecord,
 } from '../messages.js'
 import { digestOf, type Roster } from '../roster.js'
@@ -35,6 +34,9 @@ export interface JournalSink extends Required<Pick<LogHandler, 'full' | 'stalled
   onCheckpointSucceeded(): void
   /** The damaged log is now in that folder. */
   onReplaced(aside: string): void
+  /** Another program has removed a file. `onRewritten` or `failed` follows. */
+  onLost(error: TuttiError): void
+  onRewritten(): void
   /** See `DamagedLogHandler.report`. */
   onDamagedLogInTheWay(outcome: DamagedLogOutcome): void
 }
@@ -51,13 +53,22 @@ export class ByzantineJournal {
   /** The last batch of an epoch is not on disk yet, so this member must not relieve a removed one. */
   isEndingEpoch = false
   readonly snapshots = new SnapshotStore()
-  readonly snapshotLog = new SnapshotLog(this.snapshots, part => this.#appendSnapshot(part))
+  readonly snapshotLog = new SnapshotLog(this.snapshots, snapshot =>
+    this.#appendSynced(this.#record(null, null, { snapshot })),
+  )
   /** Why the log could not be read. The journal is empty, and takes no records until `replace` has ended. */
   damage: TuttiError | undefined
   /** Why the older checkpoint could not be read. The member needs only the newer one. */
   spareDamage: TuttiError | undefined
   #port: LogPort
   #replacing: Promise<void> | undefined
+  /** After the loss of a file, the log is first `renewing`, when it takes no records, and then `rewriting`. */
+  #phase: 'whole' | 'renewing' | 'rewriting' = 'whole'
+  /** B53: what waits for a sync, and must wait until the log is whole again. */
+  readonly #withheld: (() => void)[] = []
+  /** The height of the newest checkpoint that belongs in the log, and the newest proof there. */
+  #savedHeight = 0
+  #proof: CheckpointProof | undefined
   readonly #owner: LogOwner
   #sink!: JournalSink
   /** By height at which a checkpoint is due: the number of the decision's record. */
@@ -107,6 +118,7 @@ export class ByzantineJournal {
   /** Whether the member must wait for its disk. */
   get isBehind(): boolean {
     const unwritten = this.#port.last - this.#written
+    if (this.#phase !== 'whole') return true
     return this.#isFull || this.#isInstalling || this.#saves > 1 || unwritten > UNWRITTEN_RECORDS_MAX
   }
 
@@ -114,12 +126,12 @@ export class ByzantineJournal {
     return this.damage !== undefined && this.#replacing !== undefined
   }
 
-  /** Resolves when no checkpoint is being written. A log that `replace` has opened is closed by then. */
+  /** Resolves when no checkpoint is being written. A log that has replaced the first one is closed by then. */
   async close(): Promise<void> {
     this.#isClosed = true
+    await this.#replacing
     await this.#saving
     if (this.#replacing === undefined) return
-    await this.#replacing
     if (this.damage === undefined) await this.#port.close()
   }
 
@@ -153,8 +165,7 @@ export class ByzantineJournal {
         sink.onProgress()
       },
       stalled: ms => sink.stalled(ms),
-      // The next start replaces the log.
-      lost: error => sink.failed(error),
+      lost: error => this.#onLost(error),
       failed: error => {
         this.#failure = error
         for (const { failed } of this.#unsynced) failed?.(error)
@@ -167,11 +178,80 @@ export class ByzantineJournal {
   /** @param blocks  the blocks of the record's batch */
   vote(voter: VoterRecord, blocks: readonly Uint8Array[], stored: () => void): void {
     this.voter = voter
-    const number = this.#port.append([...this.#newBlocks(voter.batch, blocks), this.#record(voter, null)], true)
+    const number = this.#append([...this.#newBlocks(voter.batch, blocks), this.#record(voter, null)], true)
     const lineage = this.#wholeLineage
     if (lineage !== undefined && lineage !== this.#suppliedLineage)
-      this.#unsynced.push({ number, stored: () => (this.#suppliedLineage = lineage) })
-    this.#unsynced.push({ number, stored })
+      this.#whenStored(number, () => (this.#suppliedLineage = lineage))
+    this.#whenStored(number, stored)
+  }
+
+  #whenStored(number: number, act: () => void): void {
+    const stored = (): void => (this.#phase === 'whole' ? act() : void this.#withheld.push(act))
+    if (this.#phase === 'renewing') stored()
+    else this.#unsynced.push({ number, stored })
+  }
+
+  /** While the log is being renewed, the ledger keeps what the new one must get. */
+  #append(entries: readonly LogEntry[], sync: boolean): number {
+    return this.#phase === 'renewing' ? 0 : this.#port.append(entries, sync)
+  }
+
+  #onLost(error: TuttiError): void {
+    if (this.#phase !== 'whole' || this.#isClosed) return
+    this.#phase = 'renewing'
+    this.#sink.onLost(error)
+    this.#replacing = this.#rewrite(error).catch(this.#sink.failed)
+  }
+
+  /** B53: writes a new log with a checkpoint, the decisions after it, the snapshots and the votes. */
+  async #rewrite(loss: TuttiError): Promise<void> {
+    await this.#saving
+    // The next start replaces the log by that of the others.
+    if (this.#base === undefined) throw loss
+    this.#port = (await this.#port.renew!()).log
+    this.#written = 0
+    this.#phase = 'rewriting'
+    this.start(this.#sink)
+    const base = this.#base
+    if (base === undefined) throw loss
+    this.#appendHistory(base)
+    await this.#saving
+    await this.snapshotLog.rewrite(base ?? undefined)
+    await this.#appendSynced(this.#record(this.voter, null, { proof: this.#proof })).synced
+    if (this.#isClosed) return
+    this.#phase = 'whole'
+    this.#sink.onRewritten()
+    for (const act of this.#withheld.splice(0)) act()
+    this.#sink.onProgress()
+  }
+
+  /** The checkpoint with which a new log can begin. Null: it begins at the first batch. Undefined: there is none. */
+  get #base(): LedgerCheckpoint | null | undefined {
+    const { checkpoints, oldest, position } = this.ledger
+    const saved = checkpoints.find(({ height }) => height === this.#savedHeight)
+    const isFromOrigin = oldest === 1 && !position.successions.some(({ restoration }) => restoration)
+    return saved ?? (isFromOrigin ? null : checkpoints.at(-1))
+  }
+
+  #appendHistory(base: LedgerCheckpoint | null): void {
+    const { ledger } = this
+    const undecided = [...this.blocks]
+    this.#saveAgain = undefined
+    this.#areFoundersDue = true
+    this.#boundaries.clear()
+    this.blocks.clear()
+    const first = this.#append(
+      [this.#record(null, null, {}, ledger.rosterAfter(base?.position ?? ledger.origin))],
+      false,
+    )
+    if (base !== null) this.#write(base, first, this.#sink.failed)
+    for (let height = (base?.height ?? 0) + 1; height < ledger.height; height++)
+      this.#appendDecision(ledger.at(height)!)
+    for (const [digest, block] of undecided) this.blocks.set(digest, block)
+    this.#append(
+      undecided.map(([, block]) => ({ type: RECORD_TYPES.block, body: [block] })),
+      false,
+    )
   }
 
   /** Undefined while the log lacks the state from which its records continue. */
@@ -184,13 +264,22 @@ export class ByzantineJournal {
    * Needs no sync: a quorum has the lock on disk, so the height can only be decided in the same way again. The last
    * batch of an epoch does need one, because that quorum is about to lose members.
    */
-  decide({ decision, blocks, position }: LedgerEntry): void {
-    const isLast = decision.batch.succession !== undefined
-    const number = this.#port.append([...this.#newBlocks(decision.batch, blocks), this.#record(null, decision)], isLast)
-    this.isEndingEpoch ||= isLast
-    if (isLast) this.#unsynced.push({ number, stored: () => this.#endEpoch() })
+  decide(entry: LedgerEntry): void {
+    const number = this.#appendDecision(entry)
+    if (entry.decision.batch.succession === undefined) return
+    this.isEndingEpoch = true
+    this.#whenStored(number, () => this.#endEpoch())
+  }
+
+  #appendDecision({ decision, blocks, position }: LedgerEntry): number {
+    const { ledger } = this
+    const roster =
+      position.successions.length === ledger.position.successions.length ? ledger.roster : ledger.rosterAfter(position)
+    const entries = [...this.#newBlocks(decision.batch, blocks), this.#record(null, decision, {}, roster)]
+    const number = this.#append(entries, decision.batch.succession !== undefined)
     this.blocks.clear()
     if (position.weight === 0) this.#boundaries.set(position.height, number)
+    return number
   }
 
   /** Saves a checkpoint that this member has made. */
@@ -206,20 +295,20 @@ export class ByzantineJournal {
 
   /** Tries again to save the checkpoint that has failed, unless a later one has taken its place. */
   retrySave(): void {
-    if (!this.#isClosed) this.#saveAgain?.()
+    if (!this.#isClosed && this.#phase === 'whole') this.#saveAgain?.()
   }
 
   /** Saves a checkpoint that came from other members. Later records are useless without it, so the member waits. */
   install(checkpoint: LedgerCheckpoint): void {
     this.#isInstalling = true
     this.blocks.clear()
-    this.#save(checkpoint, this.#port.append([this.#record(null, null)], false), error => this.#sink.failed(error))
+    this.#save(checkpoint, this.#append([this.#record(null, null)], false), error => this.#sink.failed(error))
   }
 
   /** B36: notes the position from which the member votes. Without it, a restart would not find those votes. */
   open(opening: CheckpointPosition): void {
     this.blocks.clear()
-    this.#boundaries.set(opening.height, this.#port.append([this.#record(null, null, { opening })], false))
+    this.#boundaries.set(opening.height, this.#append([this.#record(null, null, { opening })], false))
   }
 
   /** Saves a checkpoint that came from other members, at a height that this log has reached since its opening. */
@@ -230,7 +319,8 @@ export class ByzantineJournal {
 
   /** Keeps the proof of a checkpoint for backups. */
   prove(proof: CheckpointProof): void {
-    if (this.#failure === undefined && !this.#isClosed) this.#port.append([this.#record(null, null, { proof })], false)
+    this.#proof = proof
+    if (this.#failure === undefined && !this.#isClosed) this.#append([this.#record(null, null, { proof })], false)
   }
 
   /** See `LogPort.migrate`. */
@@ -244,9 +334,11 @@ export class ByzantineJournal {
 
   #save(checkpoint: LedgerCheckpoint, upTo: number, failed: (error: TuttiError) => void): void {
     for (const due of this.#boundaries.keys()) if (due <= checkpoint.height) this.#boundaries.delete(due)
+    this.#savedHeight = checkpoint.height
+    if (this.#phase === 'renewing') return
     this.#areFoundersDue = true
     // The voter's last record may be among those that the checkpoint replaces.
-    this.#port.append([this.#record(this.voter, null)], false)
+    this.#append([this.#record(this.voter, null)], false)
     this.#write(checkpoint, upTo, failed)
   }
 
@@ -265,9 +357,10 @@ export class ByzantineJournal {
       })
   }
 
-  #appendSnapshot(part: SnapshotPart): { number: number; synced: Promise<void> } {
+  #appendSynced(entry: LogEntry): { number: number; synced: Promise<void> } {
     if (this.#failure !== undefined) throw this.#failure
-    const number = this.#port.append([this.#record(null, null, { snapshot: part })], true)
+    const number = this.#append([entry], true)
+    if (this.#phase === 'renewing') return { number, synced: Promise.resolve() }
     return { number, synced: new Promise((stored, failed) => this.#unsynced.push({ number, stored, failed })) }
   }
 
@@ -283,8 +376,8 @@ export class ByzantineJournal {
     voter: VoterRecord | null,
     decision: Certified | null,
     rest?: Partial<Pick<JournalRecord, 'snapshot' | 'proof' | 'opening'>>,
+    roster = this.ledger.roster,
   ): LogEntry {
-    const { roster } = this.ledger
     const founders = this.#areFoundersDue ? this.#owner.founders.members : []
     this.#areFoundersDue = false
     const body = JOURNAL_RECORD.encode({
@@ -326,6 +419,7 @@ export class ByzantineJournal {
     const record = type === RECORD_TYPES.byzantine ? JOURNAL_RECORD.decode(body) : null
     if (record === null) throw foreign('a crash-tolerant group')
     const isOwn = this.#owner.recognize(record)
+    this.#proof = record.proof ?? this.#proof
     if (record.snapshot !== null) this.snapshotLog.recover(record.snapshot, number)
     // An empty record marks the place of an installed checkpoint, or of an opening.
     else if (record.voter === null && record.decision === null && record.proof === undefined) this.blocks.clear()
@@ -356,6 +450,7 @@ export class ByzantineJournal {
       hash.update(chunk)
     }
     const checkpoint = readCheckpoint(Buffer.concat(chunks), hash.digest('hex'))
+    this.#savedHeight = checkpoint.height
     if (checkpoint.height < this.ledger.height) this.ledger.addCheckpoint(checkpoint.height, checkpoint)
     else this.ledger.install(checkpoint)
   }

@@ -50,6 +50,16 @@ export class SnapshotLog {
     }
   }
 
+  /** Writes the snapshots to a new log, unless its checkpoint has them. */
+  async rewrite(checkpoint: LedgerCheckpoint | undefined): Promise<void> {
+    const saved = new Set(checkpoint?.bytes.chunks)
+    const writes = this.#store.all.flatMap(snapshot => {
+      const place = this.#places.get(snapshot)
+      return place === undefined || saved.has(snapshot.bytes) ? [] : this.#enqueue(snapshot, place.baseVersion)
+    })
+    await Promise.all(writes)
+  }
+
   /** Takes a record of the log. A snapshot whose first or last parts are missing is ignored. */
   recover(part: SnapshotPart, number: number): void {
     const { name, baseVersion, length, offset } = part

@@ -7,7 +7,7 @@ const { SOUND, DOUBTFUL, FAILED } = tutti.Suspect.Disk
 
 /** The disk of this member's log, as the runtime judges it. */
 export interface DiskHealth {
-  /** The disk is full, or a call to it is overdue. */
+  /** The disk is full, a call to it is overdue, or the log has lost files. */
   readonly isDoubtful: boolean
   /** It has been degraded for longer than `log.timeoutMs`, or its log is to be replaced. */
   readonly hasFailed: boolean
