@@ -24,7 +24,7 @@ export interface Disk {
   removeFolder(folder: string, files: readonly string[]): Promise<void>
   /** Makes the creation, renaming and removal of files survive a power cut. */
   sync(): Promise<void>
-  /** Rejects with ERR_TUTTI_LOG_LOCKED if this process has lost the directory. Each change of a file checks that too. */
+  /** Rejects with ERR_TUTTI_LOG_LOCKED if this process has lost the lock. Each change of a file checks that too. */
   checkLock?(): Promise<void>
   /** Lets another process use the directory. A second call has no effect. */
   release(): Promise<void>

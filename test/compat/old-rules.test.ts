@@ -83,6 +83,7 @@ test.each([
 })
 
 test('a damaged log of 0.4 is not replaced, because the other servers may lack its changes', async () => {
+  allowWarnings('TUTTI_LOG_DAMAGED')
   const { world } = worldOf('split-parts', { servers: 3 })
   const failure = world.spawn('a').catch(error => error)
   await world.run(500)

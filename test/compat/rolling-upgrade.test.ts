@@ -2,6 +2,7 @@
 
 import { type ChildProcess, fork, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { readdirSync } from 'node:fs'
 import type { JoinOptions } from 'tutti'
 import { inspectLog } from 'tutti/log'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -86,6 +87,8 @@ class Worker {
   }
 }
 
+const isMigrated = (dir: string): boolean => readdirSync(dir).some(name => name.endsWith('.seg'))
+
 /** The whole group has been upgraded, so the log must have been migrated. */
 async function migrateBack(dir: string): Promise<void> {
   expect((await inspectLog(dir)).format).toBe(9)
@@ -115,6 +118,7 @@ class Workers {
       if (log !== undefined && build !== ROOT) await migrateBack(log.dir)
       this.running[i] = this.#start(build, name)
       await this.work()
+      if (log !== undefined && i < NAMES.length - 1) expect(isMigrated(log.dir)).toBe(false)
     }
   }
 

@@ -2,6 +2,8 @@ import { describe, expect, test } from 'vitest'
 import type { LogPort } from '../../src/base/ports.js'
 import { decodeFileHeader, GUARD, hasFormerName } from '../../src/log/segment.js'
 import { logFilesOf, replaceFile } from '../../src/sim/damage.js'
+import { FORMS } from '../contract/forms.js'
+import { Site } from '../contract/site.js'
 import { type SimHost, simHost, writeInFormat } from './hosts.js'
 import { chunksOf, entry, Progress, readAll, textsOf } from './log-suite.js'
 
@@ -11,7 +13,8 @@ const textOf = (number: number): string => String(number).padStart(3_000, '0')
 const numbersUpTo = (last: number): number[] => Array.from({ length: last }, (_, i) => i + 1)
 
 const numbersIn = async (host: SimHost, log: LogPort) => textsOf(await host.until(readAll(log))).map(Number)
-const extensionsOf = ({ disk }: SimHost) => [...new Set(logFilesOf(disk).map(name => name.split('.')[1]))].sort()
+const extensionsOf = ({ disk }: Pick<SimHost, 'disk'>) =>
+  [...new Set(logFilesOf(disk).map(name => name.split('.')[1]))].sort()
 const guardOf = ({ disk }: SimHost) => disk.files.get(GUARD)?.read(0, Infinity)
 
 /** A running log with several segments that have their former names. */
@@ -117,4 +120,24 @@ test('a rotated guard is no damage, and is written again', async () => {
   expect((await host.until(host.open())).rotated).toEqual([])
   expect(decodeFileHeader(guardOf(host)!)?.version).toBe(9)
   expect([...host.disk.files.keys()].filter(hasFormerName)).toEqual([])
+})
+
+test('servers migrate only once all of them are present, because an absent one may run the previous release', async () => {
+  const site = new Site(FORMS.logs, 1)
+  await site.open()
+  site.kill('abc')
+  const disks = [...'abc'].map(name => site.disk(name, 'log'))
+  for (const disk of disks) {
+    for (const name of logFilesOf(disk)) {
+      replaceFile(disk, name.replace('.seg', '.log'), disk.files.get(name)!.read(0, Infinity))
+      replaceFile(disk, name, undefined)
+    }
+    replaceFile(disk, GUARD, undefined)
+  }
+  await site.until(site.boot('ab'))
+  await site.run(2_000)
+  expect(disks.map(disk => extensionsOf({ disk }))).toEqual([['log'], ['log'], ['log']])
+  await site.until(site.boot('c'))
+  await site.run(2_000)
+  expect(disks.map(disk => extensionsOf({ disk }))).toEqual([['seg'], ['seg'], ['seg']])
 })

@@ -104,3 +104,23 @@ test('B50: a primary whose log has lost its end is not convicted', async () => {
   await world.talk(a, 1)
   expect([b.faults, a.texts]).toEqual([[], b.texts])
 })
+
+test.each([true, false])(
+  'B53: logs that are written again after a change of members open (state: %s)',
+  async hasState => {
+    allowWarnings('ERR_TUTTI_REMOVED', 'TUTTI_BYZANTINE_MISMATCH', 'TUTTI_LOG_REPLACED', 'TUTTI_DEGRADED')
+    const world = new ByzantineWorld({ log: { dir: 'log' }, hasState })
+    const apps = await world.startAll()
+    await world.talk(apps[0], 2)
+    const next = { members: { ...members, a: 'new a' } }
+    await world.until(Promise.all(apps.slice(1).map(({ group }) => group.reconfigure(next))))
+    await world.talk(apps[1], 2)
+    for (const disk of [...'bcd'].map(name => world.disk(name, 'log')))
+      for (const file of logFilesOf(disk)) replaceFile(disk, file, undefined)
+    await world.run(2_100)
+    for (const name of 'bcd') world.crash(name, { losesPower: true })
+    const [b] = await world.startAll('bcd', { b: next, c: next, d: next })
+    await world.talk(b, 1)
+    expect([b.texts.length, b.texts.slice(0, 4), b.faults]).toEqual([5, apps[1].texts, []])
+  },
+)

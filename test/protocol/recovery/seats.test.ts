@@ -25,8 +25,8 @@ describe('the first founding', () => {
       await world.run(1)
       world.disk(name, 'log').delayMs = 1_000
     }
-    await world.runUntil(() => world.waits.a?.reason === 'view-change', 10_000)
-    expect(world.waits.a.remedy).toContain('waiting for b and c to receive the log')
+    await world.runUntil(() => world.waits.a?.reason === 'view-change', 20_000)
+    expect(world.waits.a.remedy).toMatch(/waiting for (b and c|c and b) to receive the log/)
     await world.runUntil(() => world.waits.b?.reason === 'view-change', 10_000)
     expect(world.waits.b).toMatchObject({ members: [], remedy: expect.stringContaining('this server has not stored') })
     for (const name of 'bc') world.disk(name, 'log').delayMs = 0

@@ -140,8 +140,8 @@ export const epochMutants = [
   {
     name: 'epochs: B28 the last batch is not synced',
     file: 'src/protocol/byzantine/storage/journal.ts',
-    find: 'this.#record(null, decision)], isLast)',
-    replace: 'this.#record(null, decision)], false)',
+    find: 'this.#append(entries, decision.batch.succession !== undefined)',
+    replace: 'this.#append(entries, false)',
     tests: RULES,
   },
   {

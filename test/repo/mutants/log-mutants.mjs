@@ -438,9 +438,16 @@ export const logMutants = [
   mutant(
     'replaces a damaged log of 0.4',
     'services/log-healer.ts',
-    '!hasDurableChanges(view)',
-    'false',
+    ' && hasDurableChanges(view)',
+    '',
     'compat/old-rules',
+  ),
+  mutant(
+    'R27 confirms although files are lost',
+    'runtime/journal.ts',
+    'Math.min(index, this.#lostAt ?? index)',
+    'index',
+    'protocol/recovery/lost-files',
   ),
   mutant(
     'leaves an old log in its format',
