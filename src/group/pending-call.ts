@@ -88,6 +88,10 @@ const DAMAGED =
 export const blamingDamage = (pending: Pending | null): Pending | null =>
   pending?.call === 'join' ? { ...pending, reason: 'log', remedy: DAMAGED } : pending
 
+/** A change that is not confirmed holds up all events after it, so the usual reasons would mislead. */
+export const blamingLoss = (pending: Pending | null, remedy: string): Pending | null =>
+  pending === null || pending.reason === 'no-quorum' ? pending : { ...pending, reason: 'log', remedy }
+
 const absentNeighbours = (call: Waiting['call'], neighbours: Neighbours | undefined): Pending | null =>
   neighbours?.remedy === undefined ? null : { call, reason: 'state', members: [], remedy: neighbours.remedy }
 

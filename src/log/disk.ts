@@ -24,6 +24,8 @@ export interface Disk {
   removeFolder(folder: string, files: readonly string[]): Promise<void>
   /** Makes the creation, renaming and removal of files survive a power cut. */
   sync(): Promise<void>
+  /** Rejects with ERR_TUTTI_LOG_LOCKED if this process has lost the lock. Each change of a file checks that too. */
+  checkLock?(): Promise<void>
   /** Lets another process use the directory. A second call has no effect. */
   release(): Promise<void>
 }
@@ -96,6 +98,12 @@ export const isDamage = (error: unknown): error is TuttiError =>
 
 /** Whether a path leads to nothing. ENOTDIR says that a file has taken the place of a directory on the way. */
 export const isGone = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes((error as { code: string }).code)
+
+/** Removes a file that another program may have deleted already. */
+export const removeIfPresent = (disk: Pick<Disk, 'remove'>, name: string): Promise<void> =>
+  disk.remove(name).catch(error => {
+    if (!isGone(error)) throw error
+  })
 
 /** Wraps an error of the system in one that names the file. */
 export function logError({ path }: Pick<Disk, 'path'>, name: string, cause: unknown): TuttiError {

@@ -106,7 +106,7 @@ export class LogWriter {
     this.damagedLogs.handler = handler.damagedLogs
     if (handler.stalled !== undefined) this.room.retriesMax = Number.POSITIVE_INFINITY
     else if (handler.failsWhenFull) this.room.retriesMax = 0
-    this.room.start().catch(error => this.#fail(error))
+    this.room.start().catch(error => this.fail(error))
     // With this block after it, a damaged last block does not look like a torn write at the next start.
     this.#markSoon()
   }
@@ -128,9 +128,11 @@ export class LogWriter {
     return done
   }
 
-  /** Continues in a new segment at once. It also shows the next start that records are missing before it. */
+  /**
+   * The current segment is lost, so a block begins a new one at once. It also shows the next start that records are
+   * missing before it.
+   */
   abandonSegment(): void {
-    this.#files.abandonSegment()
     this.#isMarkDue = true
     this.#write()
   }
@@ -162,7 +164,7 @@ export class LogWriter {
     try {
       while (this.#failure === undefined && (this.#queue.length > 0 || this.#isMarkDue)) await this.#writeBlock()
     } catch (error) {
-      this.#fail(error)
+      this.fail(error)
     }
     this.#isWriting = false
   }
@@ -213,12 +215,12 @@ export class LogWriter {
       while (this.#isSyncDue && this.#failure === undefined) {
         this.#isSyncDue = false
         const upTo = this.#written
-        if (upTo === this.#synced) continue
+        if (upTo === this.#synced && !this.#files.isSyncDue) continue
         await this.#files.sync()
-        this.#onSynced(upTo)
+        if (upTo > this.#synced) this.#onSynced(upTo)
       }
     } catch (error) {
-      this.#fail(error)
+      this.fail(error)
     }
     this.#isSyncing = false
   }
@@ -259,7 +261,7 @@ export class LogWriter {
    * The system may have dropped data that it could not write, and a later sync would succeed without it. So nothing is
    * retried.
    */
-  #fail(cause: unknown): void {
+  fail(cause: unknown): void {
     if (this.#failure !== undefined) return
     const error = logError(this.#disk, this.#files.segments.at(-1)!.name, cause)
     this.#failure = error

@@ -1,8 +1,9 @@
-import { BLOCK_HEADER_BYTES, type EncodedBlock } from './block.js'
-import { type Disk, type DiskFile, isFullError, isGone, logError, naming } from './disk.js'
+import type { LogEntry } from '../base/ports.js'
+import { BLOCK_HEADER_BYTES, type EncodedBlock, encodeBlock } from './block.js'
+import { type Disk, type DiskFile, isFullError, isGone, logError, naming, removeIfPresent } from './disk.js'
 import type { HeaderPlace } from './file-watch.js'
 import type { Segment } from './scan.js'
-import { encodeFileHeader, FILE_HEADER_BYTES, type FileKind, fileName } from './segment.js'
+import { encodeFileHeader, FILE_HEADER_BYTES, type FileKind, fileName, formerName, hasFormerName } from './segment.js'
 
 /** Number of full segments that may wait for their sync. Beyond that, the next segment waits too. */
 const FULL_MAX = 2
@@ -18,7 +19,7 @@ export interface LogIdentity {
 }
 
 interface OpenFile {
-  readonly name: string
+  readonly segment: Segment
   readonly file: DiskFile
 }
 
@@ -39,13 +40,13 @@ export class SegmentFiles {
   /** Full segments, open until their sync. */
   readonly #full: OpenFile[] = []
   #isEnding = false
-  /** The file of the current segment is lost, so any further block begins a new one. */
-  #isAbandoned = false
   /** The offset of the last header in the current segment. */
   #lastHeaderAt = 0
   /** The block of which a failed write may have left a part. Only the same block, in the same place, covers that. */
   #torn: EncodedBlock | undefined
   #onSync: (() => void) | undefined
+  /** Ends when no segment is being created or renamed. */
+  #idle: Promise<unknown> = Promise.resolve()
 
   /**
    * @param file  the last of `segments`, open for writing
@@ -64,7 +65,7 @@ export class SegmentFiles {
     this.#isOutdated = fileVersion !== identity.version
     this.#segmentBytes = segmentBytes
     this.segments = segments
-    this.#current = { name: segments.at(-1)!.name, file }
+    this.#current = { segment: segments.at(-1)!, file }
   }
 
   /** Whether a full segment waits for its sync, which every sync level requires. */
@@ -78,11 +79,55 @@ export class SegmentFiles {
   }
 
   get lastHeader(): HeaderPlace {
-    return { name: this.#current.name, at: this.#lastHeaderAt }
+    return { name: this.#current.segment.name, at: this.#lastHeaderAt }
   }
 
-  abandonSegment(): void {
-    this.#isAbandoned = true
+  /** Whether the file of the current segment is lost, so that any further block begins a new one. */
+  get isAbandoned(): boolean {
+    return this.#current.segment.isLost === true
+  }
+
+  onLost(name: string): void {
+    for (const segment of this.segments) if (segment.name === name) segment.isLost = true
+  }
+
+  /**
+   * Deletes the last lost segment and all before it. Call it in a turn. Resolves to false, and does nothing, if the
+   * records from number `from` on are neither in the remaining segments nor spare.
+   * @param spare  returns the records that the remaining segments lack
+   */
+  async dropLost(from: number, spare: (end: number) => readonly LogEntry[] | undefined): Promise<boolean> {
+    const needed = this.segments.map(segment => ({ ...segment }))
+    const sizes = new Map((await this.#disk.list()).map(({ name, bytes }) => [name, bytes]))
+    for (const { name, bytes } of needed) if ((sizes.get(name) ?? 0) < bytes) this.onLost(name)
+    if (this.isAbandoned) return false
+    const count = this.segments.findLastIndex(({ isLost }) => isLost) + 1
+    const entries = spare(this.segments[count].first)
+    if (entries === undefined) return false
+    for (const segment of this.segments.slice(0, count)) {
+      segment.isLost = true
+      await removeIfPresent(this.#disk, segment.name)
+    }
+    const rewritten = entries.length > 0 ? [await this.#writeSegment(from, entries)] : []
+    this.segments.splice(0, count, ...rewritten)
+    return true
+  }
+
+  async #writeSegment(first: number, entries: readonly LogEntry[]): Promise<Segment> {
+    const name = this.#nameOf(first)
+    const { pieces, bytes } = encodeBlock(entries, first, first - 1, this.identity.salt)
+    // An earlier attempt may have left the file.
+    await removeIfPresent(this.#disk, name)
+    const file = await createFile(this.#disk, name, 'segment', first, this.identity)
+    await file
+      .write(pieces, FILE_HEADER_BYTES)
+      .then(() => file.sync())
+      .finally(() => file.close())
+    return { name, first, bytes: FILE_HEADER_BYTES + bytes }
+  }
+
+  #nameOf(first: number): string {
+    return hasFormerName(this.#current.segment.name) ? formerName(first) : fileName('segment', first)
   }
 
   /**
@@ -108,14 +153,33 @@ export class SegmentFiles {
   async sync(): Promise<void> {
     const current = this.#current
     try {
-      for (const { name, file } of [...this.#full]) {
-        await naming(this.#disk, name, () => file.sync())
+      for (const { segment, file } of [...this.#full]) {
+        await naming(this.#disk, segment.name, () => file.sync())
         await file.close()
         this.#full.shift()
       }
-      await naming(this.#disk, current.name, () => current.file.sync())
+      await naming(this.#disk, current.segment.name, () => current.file.sync())
     } finally {
       this.#onSync?.()
+    }
+  }
+
+  /** Runs `act` while no segment is being created or renamed. */
+  inTurn<T>(act: () => Promise<T>): Promise<T> {
+    const done = this.#idle.then(act)
+    this.#idle = Promise.allSettled([done])
+    return done
+  }
+
+  /** Reads from a segment, which may get its new name meanwhile. */
+  async read(segment: Segment, at: number, length: number): Promise<Uint8Array> {
+    const { name } = segment
+    try {
+      return await this.#disk.read(name, at, length)
+    } catch (error) {
+      if (isGone(error) && hasFormerName(name)) await this.#idle
+      if (segment.name === name) throw error
+      return this.#disk.read(segment.name, at, length)
     }
   }
 
@@ -128,14 +192,15 @@ export class SegmentFiles {
     const { bytes, first: begin } = this.segments.at(-1)!
     const isFull = bytes + block.bytes > this.#segmentBytes || (this.#isEnding && block.bytes > BLOCK_HEADER_BYTES)
     const isOutdated = this.#isOutdated && block.bytes > BLOCK_HEADER_BYTES
-    if ((isFull || isOutdated || this.#isAbandoned) && first > begin) await this.#roll(first)
-    else if (isOutdated) await this.#rewriteHeader(first)
+    if (this.isAbandoned || ((isFull || isOutdated) && first > begin)) await this.inTurn(() => this.#roll(first))
+    else if (isOutdated) await this.inTurn(() => this.#rewriteHeader(first))
   }
 
   /** The current segment has no record yet, so it can begin again. */
   async #rewriteHeader(first: number): Promise<void> {
-    const { name, file } = this.#current
-    this.segments.at(-1)!.bytes = FILE_HEADER_BYTES
+    const { segment, file } = this.#current
+    const { name } = segment
+    segment.bytes = FILE_HEADER_BYTES
     this.#lastHeaderAt = 0
     const emptied = await naming(this.#disk, name, () => this.#disk.open(name, FILE_HEADER_BYTES))
     try {
@@ -156,17 +221,21 @@ export class SegmentFiles {
         this.#onSync = resolve
       })
     }
-    const name = fileName('segment', first)
+    const name = this.#nameOf(first)
+    // A lost segment without records begins again under its name.
+    const isAgain = first === this.#current.segment.first
+    if (isAgain) await removeIfPresent(this.#disk, name)
     const file = await createFile(this.#disk, name, 'segment', first, this.identity).catch(error => {
       if (!isGone(error)) throw error
     })
     // The directory is gone. The open file keeps the member running, whose memory may hold the last copy of the data.
     if (file === undefined) return
-    this.#isEnding = this.#isAbandoned = this.#isOutdated = false
+    this.#isEnding = this.#isOutdated = false
     this.#lastHeaderAt = 0
     this.#full.push(this.#current)
-    this.#current = { name, file }
-    this.segments.push({ name, first, bytes: FILE_HEADER_BYTES })
+    this.#current = { segment: { name, first, bytes: FILE_HEADER_BYTES }, file }
+    if (isAgain) this.segments.pop()
+    this.segments.push(this.#current.segment)
   }
 }
 

@@ -47,6 +47,7 @@ export interface DriverSink {
   /** See `JournalHost.onDamaged`. */
   onLogDamage?(error: TuttiError): boolean
   onLogLoss?(error: TuttiError): boolean
+  onLogMended?(): void
   /** See `DamagedLogHandler.report`. */
   onDamagedLogInTheWay?(outcome: DamagedLogOutcome): void
   /** The log cannot be written any more. A member that forgets its votes can harm the group, so it ends now. */
@@ -109,6 +110,7 @@ export class Driver {
       stalled: ms => sink.disk?.onStall(ms),
       onDamaged: error => sink.onLogDamage?.(error) ?? false,
       onLost: error => sink.onLogLoss?.(error) ?? false,
+      onMended: () => sink.onLogMended?.(),
       onDamagedLogInTheWay: outcome => sink.onDamagedLogInTheWay?.(outcome),
       failed: error => sink.onLogError(error),
     })
@@ -168,8 +170,8 @@ export class Driver {
   }
 
   /** Submits a message for the group or for one member; see Engine. */
-  submit(data: Uint8Array, to: string | null, messageClass: number, lane: Lane): number {
-    const fate = this.#engine.submit(data, to, messageClass, lane)
+  submit(data: Uint8Array, to: string | null, messageClass: number, lane: Lane, check: number): number {
+    const fate = this.#engine.submit(data, to, messageClass, lane, check)
     if (lane === SERVICE || isSafeClass(messageClass) || (lane === PROTOCOL && to === null)) this.#isUrgent = true
     // Full trains leave before the end of the turn, so that receivers can begin to read them.
     if (this.#engine.outbox.mayLeaveEarly) this.#sendDatagrams()

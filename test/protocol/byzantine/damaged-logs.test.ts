@@ -13,9 +13,9 @@ const filesOf = (world, name, pattern) =>
     .map(file => [file, world.disk(name, 'log').files.get(file).read(0, Infinity)])
 
 const PLACES = {
-  segment: (world, name) => filesOf(world, name, /^\d.*\.log$/).at(-2),
-  'newer checkpoint': (world, name) => filesOf(world, name, /^\d.*\.(?!log)/).at(-1),
-  'older checkpoint': (world, name) => filesOf(world, name, /^\d.*\.(?!log)/).at(-2),
+  segment: (world, name) => filesOf(world, name, /^\d.*\.seg$/).at(-2),
+  'newer checkpoint': (world, name) => filesOf(world, name, /\.state$/).at(-1),
+  'older checkpoint': (world, name) => filesOf(world, name, /\.state$/).at(-2),
 }
 
 function damage(world, name, place = 'segment') {
@@ -91,7 +91,7 @@ test('B50: a primary whose log has lost its end is not convicted', async () => {
   const [, b] = await world.startAll()
   await world.talk(b, 3)
   await world.run(300)
-  const [file, bytes] = filesOf(world, 'a', /\.log$/).at(-1)
+  const [file, bytes] = filesOf(world, 'a', /\.seg$/).at(-1)
   const earlier = bytes.slice()
   await world.talk(b, 1)
   world.crash('a')
@@ -104,3 +104,23 @@ test('B50: a primary whose log has lost its end is not convicted', async () => {
   await world.talk(a, 1)
   expect([b.faults, a.texts]).toEqual([[], b.texts])
 })
+
+test.each([true, false])(
+  'B53: logs that are written again after a change of members open (state: %s)',
+  async hasState => {
+    allowWarnings('ERR_TUTTI_REMOVED', 'TUTTI_BYZANTINE_MISMATCH', 'TUTTI_LOG_REPLACED', 'TUTTI_DEGRADED')
+    const world = new ByzantineWorld({ log: { dir: 'log' }, hasState })
+    const apps = await world.startAll()
+    await world.talk(apps[0], 2)
+    const next = { members: { ...members, a: 'new a' } }
+    await world.until(Promise.all(apps.slice(1).map(({ group }) => group.reconfigure(next))))
+    await world.talk(apps[1], 2)
+    for (const disk of [...'bcd'].map(name => world.disk(name, 'log')))
+      for (const file of logFilesOf(disk)) replaceFile(disk, file, undefined)
+    await world.run(2_100)
+    for (const name of 'bcd') world.crash(name, { losesPower: true })
+    const [b] = await world.startAll('bcd', { b: next, c: next, d: next })
+    await world.talk(b, 1)
+    expect([b.texts.length, b.texts.slice(0, 4), b.faults]).toEqual([5, apps[1].texts, []])
+  },
+)
