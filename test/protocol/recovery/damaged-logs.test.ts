@@ -203,9 +203,11 @@ describe('in a running server', { tags: 'slow' }, () => {
 
   test('two damaged servers do not count on each other (R25)', async () => {
     const world = new MajorityWorld()
-    const [a, b] = await world.found()
+    const [a, b, c] = await world.found()
+    const map = await world.openMap(c)
+    await world.until(map.set('apples', 1))
     await world.fill(a, 60)
-    // That segment has messages, so the checkpoint reads it.
+    // That segment has messages, so the checkpoint reads it to compute the map.
     for (const name of 'ab')
       damageFile(world.disk(name, 'log'), logFilesOf(world.disk(name, 'log')).at(-2)!, 'corrupted', 0.6)
     world.impair({ delayMs: [20, 20] })

@@ -234,3 +234,17 @@ test('a checkpoint that alone is deleted is written again', async () => {
   expect(logFilesOf(shop.disk('a', 'log')).filter(file => file.endsWith('.state'))).toHaveLength(1)
   expect(await shop.restart()).toEqual({ apples: 1 })
 })
+
+test.each([true, false])('a server that was cut off knows the states that it has missed (any: %s)', async hasMissed => {
+  allowWarnings('TUTTI_EXCLUDED', 'TUTTI_DEGRADED')
+  const shop = await Shop.open(FORMS.logs)
+  shop.partition(['c'])
+  await shop.run(6_000)
+  const map = hasMissed ? await shop.until(ReplicatedMap.open(shop.groups.a, 'prices')) : shop.maps[0]
+  await shop.until(map.set('pears', 2))
+  await shop.untilWhole()
+  await shop.run(1_000)
+  shop.erase('c')
+  await shop.run(2_100)
+  expect(shop.diskFaults).toEqual([null, null, hasMissed ? 'damaged' : null])
+})
