@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
+import { optionError } from './base/errors.js'
 import { readPath } from './base/input/paths.js'
 import { checkNodeVersion } from './base/node-version.js'
 import type { NetworkPort } from './base/ports.js'
@@ -14,6 +15,7 @@ import { loadCipher } from './node/crypto/native-cipher.js'
 import { openSignatures } from './node/crypto/signatures.js'
 import { openFileLog, timer } from './node/files/file-log.js'
 import { FaultyNetwork, parseFaults } from './node/network/faulty-network.js'
+import { HostGuard } from './node/network/host-guard.js'
 import { type MovingNetworkOptions, openMovingNetwork } from './node/network/moving-network.js'
 import { exitOnFailure } from './node/process/exit-on-failure.js'
 import { checkSignals, leaveOn } from './node/process/leave-on.js'
@@ -23,6 +25,7 @@ import { NodeRandom } from './node/process/node-random.js'
 import type { JoinOptions } from './runtime/join-options.js'
 import { warn } from './runtime/logger.js'
 import { address6Of, addressOf, type CheckedOptions, checkOptions } from './runtime/options.js'
+import { isRefusalOf } from './wire/other-hosts.js'
 
 checkNodeVersion()
 
@@ -31,11 +34,51 @@ checkNodeVersion()
  * at least `expect` members.
  *
  * @throws TuttiError with a stable `code`, for example for a wrong option, an unknown interface, a port in use, a
- *   missing multicast route, or a name that a live member already has.
+ *   missing multicast route, a name that a live member already has, or a group on another host without `secret`.
  */
 export async function join(group: string, options: JoinOptions = {}): Promise<Group> {
   const checked = checkOptions(group, options, defaultName(), defaultAddress)
-  if (process.env.TUTTI_SECRET && !('secret' in options)) warnOfUnusedSecret(checked)
+  return options.secret === undefined ? joinOnThisHost(checked, options) : openMember(checked, options)
+}
+
+async function joinOnThisHost(checked: CheckedOptions, options: JoinOptions): Promise<Group> {
+  // Reading the variable here would make an upgraded member of an unencrypted group found a second group.
+  if (process.env.TUTTI_SECRET) throw optionError(UNUSED_SECRET)
+  const guard = new HostGuard({
+    group: checked.group,
+    interface: checked.interface,
+    hasPeers: checked.peers !== undefined,
+    warn: problem => warn(checked, 'TUTTI_OTHER_HOST', problem),
+  })
+  const { rejection } = guard
+  const signal = checked.signal ? AbortSignal.any([checked.signal, rejection]) : rejection
+  let created: Group | undefined
+  try {
+    const group = await openMember({ ...checked, signal }, options, guard, group => {
+      created = group
+    })
+    rejection.throwIfAborted()
+    guard.onJoined()
+    return group
+  } catch (error) {
+    if (!rejection.aborted) throw error
+    // The application may call `join` again at once, with the same name and log.
+    await Promise.allSettled([created?.leave()])
+    throw rejection.reason
+  }
+}
+
+const UNUSED_SECRET =
+  'TUTTI_SECRET is set, but `join` does not read it. To encrypt the group, pass `secret: process.env.TUTTI_SECRET`. ' +
+  'To let anybody on the network read and join the group, pass `secret: false`. To stay on this host, unset the variable'
+
+async function openMember(
+  checked: CheckedOptions,
+  options: JoinOptions,
+  guard?: HostGuard,
+  onCreated?: (group: Group) => void,
+): Promise<Group> {
+  const { group } = checked
   warnOfEmptyPeers(checked)
   const clock = new NodeClock()
   const random = new NodeRandom()
@@ -54,7 +97,7 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
       visit: records => visited.takeAll(records),
     })
   const log = opening && (await awaitLog(opening, checked, timer))
-  const network = await openNetwork(checked, random, ipv6Warning(options, checked)).catch(async error => {
+  const network = await openNetwork(checked, random, ipv6Warning(options, checked), guard).catch(async error => {
     await log?.close()
     throw error
   })
@@ -63,6 +106,7 @@ export async function join(group: string, options: JoinOptions = {}): Promise<Gr
     checked,
     { network, clock, random, log, signatures, cipher, memory },
     group => {
+      onCreated?.(group)
       leaveOn(signals, group)
       if (checked.exitOnFailure) exitOnFailure(group.internals.failed)
     },
@@ -75,7 +119,10 @@ export type ObserverOptions = Pick<
   'interface' | 'address' | 'port' | 'ttl' | 'peers' | 'secret' | 'plaintext'
 >
 
-/** Opens an observer of the group with the name `group`. It accepts all options of `join`. */
+/**
+ * Opens an observer of the group with the name `group`. It accepts all options of `join`. Unlike a member, it reaches
+ * other hosts even without `secret`.
+ */
 export async function openObserver(group: string, options: ObserverOptions = {}): Promise<Observer> {
   const checked = checkOptions(group, options, 'observer', defaultAddress)
   warnOfEmptyPeers(checked)
@@ -90,6 +137,7 @@ export async function openObserver(group: string, options: ObserverOptions = {})
     onUnresolved: problem => warn(checked, 'TUTTI_PEERS', problem),
     onLinkChanged: problem => problem && warn(checked, 'TUTTI_LINK', problem),
     onIPv6Only: ipv6Warning(options, checked),
+    onRefusal: refusalWarning(checked),
   })
   return new Observer(
     group,
@@ -99,12 +147,17 @@ export async function openObserver(group: string, options: ObserverOptions = {})
   )
 }
 
-/** Whoever has set the variable believes that the group is encrypted. */
-function warnOfUnusedSecret(options: CheckedOptions): void {
-  const problem = 'TUTTI_SECRET is set, but the group is not encrypted, because only commands read that variable'
-  const remedy =
-    "Pass `secret: process.env.TUTTI_SECRET ?? ''` to encrypt the group, or `secret: undefined` to keep it open"
-  warn(options, 'TUTTI_SECRET_UNUSED', `${problem}. ${remedy}`)
+/** Anybody can send a refusal, so only the first one is reported. */
+function refusalWarning(options: CheckedOptions): MovingNetworkOptions['onRefusal'] {
+  let hasWarned = false
+  return (datagram, { address }) => {
+    if (hasWarned || !isRefusalOf(options.group, datagram)) return
+    hasWarned = true
+    const problem = `the members on ${address} have no secret, so they stay on their host and ignore this process`
+    const remedy =
+      'If they belong to this deployment, give all members the same secret, or `secret: false` (--no-secret)'
+    warn(options, 'TUTTI_OTHER_HOST', `${problem}. ${remedy}`)
+  }
 }
 
 /** `process.env.PEERS?.split(',') ?? []` turns multicast off if the variable is not set. */
@@ -133,6 +186,7 @@ async function openNetwork(
   options: CheckedOptions,
   random: NodeRandom,
   onIPv6Only: MovingNetworkOptions['onIPv6Only'],
+  guard: HostGuard | undefined,
 ): Promise<NetworkPort> {
   const { logger, seed } = options
   const faults = options.faults === undefined ? undefined : parseFaults(options.faults)
@@ -146,6 +200,8 @@ async function openNetwork(
     onLinkAwaited: problem => waitingToJoin(options, 'network', problem),
     onLinkChanged: problem => (problem ? warn(options, 'TUTTI_LINK', problem) : logger?.info('the link is up again')),
     onIPv6Only,
+    guard,
+    onRefusal: refusalWarning(options),
   })
   return faults === undefined ? network : new FaultyNetwork(network, faults, seed ?? random.next())
 }

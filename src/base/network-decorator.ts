@@ -78,6 +78,7 @@ export const forwardingTo = (handler: NetworkHandler): Omit<NetworkHandler, 'dat
   isAuthentic: bytes => handler.isAuthentic?.(bytes) ?? true,
   failed: error => handler.failed(error),
   overflowed: datagrams => handler.overflowed(datagrams),
+  shutOut: from => handler.shutOut?.(from),
   refused: endpoint => handler.refused(endpoint),
   moved: endpoint => handler.moved?.(endpoint),
   resized: () => handler.resized?.(),

@@ -91,6 +91,8 @@ export interface NetworkHandler {
   moved?(endpoint: Endpoint): void
   /** The port's `packetBytes` may have changed. */
   resized?(): void
+  /** The port keeps to its host, and has dropped a datagram of another one. */
+  shutOut?(from: Endpoint): void
   /** The receive buffer was full, and the system dropped this many datagrams since the last call. */
   overflowed(datagrams: number): void
 }

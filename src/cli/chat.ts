@@ -20,7 +20,7 @@ import { watchForStall } from '../integrations/stall.js'
 import { ChatAbsences, type MissedLines } from './chat-absences.js'
 import { ChatPrompt } from './chat-prompt.js'
 import { type ClientFlags, clientOption, joinOptionsWithClient } from './client-option.js'
-import { addMemberOptions, faultsOption } from './member-options.js'
+import { addMemberOptions, faultsOption, openByDefault } from './member-options.js'
 import { endProcess, onOutputError } from './output.js'
 import { sendStallMsOf } from './send-stall.js'
 import { NAME_STYLES, printable, type Style, styler } from './terminal.js'
@@ -110,7 +110,7 @@ ${HELP.map(line => `  ${line}`).join('\n')}`,
       if (process.stdout.isTTY)
         process.stdout.write(`${style('dim', `joining ${printable(groupName)} ... (/help lists the commands)`)}\n`)
       group = await join(groupName, {
-        ...joinOptionsWithClient(flags),
+        ...openByDefault(joinOptionsWithClient(flags)),
         order,
         partition,
         faults,

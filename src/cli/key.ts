@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { fchmodSync, fstatSync } from 'node:fs'
 import { Command, Option } from 'commander'
 import { type FaultProof, TuttiError, verifyProof } from 'tutti'
 import { decoded } from '../base/input/text.js'
@@ -23,7 +24,7 @@ export function keyCommand(): Command {
       'after',
       `
 Examples:
-  (umask 077; tutti key --secret > secret)   a file for --secret-file
+  tutti key --secret > secret                a private file for --secret-file
   tutti key alice --dir keys                 keys/alice.key and keys/alice.pub
   tutti key --verify proof.json --dir keys
 
@@ -32,12 +33,30 @@ Every member needs all .pub files. A .key file stays on its member's host.`,
     .action((names: string[], { dir, verify, secret }: KeyFlags) => {
       if (secret && names.length > 0)
         throw new TuttiError('ERR_TUTTI_OPTION', '--secret takes no name: redirect its output to a file')
-      if (secret) return void process.stdout.write(`${randomBytes(32).toString('base64url')}\n`)
+      if (secret) return printSecret()
       if ((verify === undefined) === (names.length === 0))
         throw new TuttiError('ERR_TUTTI_OPTION', 'pass either the names of members or --verify, or --secret')
       const lines = verify === undefined ? writeKeyPairs(dir, names) : judge(readProof(verify), dir)
       process.stdout.write(`${lines.map(line => printable(line)).join('\n')}\n`)
     })
+}
+
+function printSecret(): void {
+  // The modes of Windows say nothing about who can read a file.
+  if (process.platform !== 'win32') makePrivate(process.stdout.fd)
+  process.stdout.write(`${randomBytes(32).toString('base64url')}\n`)
+}
+
+/** The shell creates the file of a redirection, and usually lets all users read it. */
+function makePrivate(fd: number): void {
+  const stats = fstatSync(fd)
+  if (!stats.isFile() || (stats.mode & 0o077) === 0) return
+  try {
+    fchmodSync(fd, 0o600)
+  } catch (cause) {
+    const problem = `other users can read the output file, and its mode cannot be changed (${(cause as NodeJS.ErrnoException).code})`
+    throw new TuttiError('ERR_TUTTI_OPTION', `${problem}: redirect the output to a new file of your own`, { cause })
+  }
 }
 
 /** The file holds a proof, or the whole event. */

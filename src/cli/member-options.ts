@@ -13,6 +13,8 @@ export interface NetworkFlags {
   readonly port?: number
   readonly peers?: readonly string[]
   readonly secretFile?: readonly string[]
+  /** False with `--no-secret`. */
+  readonly secret?: boolean
   readonly plaintext?: Plaintext
 }
 
@@ -61,6 +63,12 @@ export function addNetworkOptions(command: Command): Command {
       'secrets of an encrypted group, one per line (default: those in $TUTTI_SECRET)',
       collect,
     )
+    .addOption(
+      new Option(
+        '--no-secret',
+        'span hosts without a secret, so that anybody on the network can read and join',
+      ).conflicts(['secretFile', 'plaintext']),
+    )
     .option('--plaintext <step>', 'send, then accept: the steps that turn on encryption in a running group')
 }
 
@@ -73,8 +81,12 @@ export function joinOptionsOf(flags: MemberFlags): JoinOptions {
 /** Converts the options for `openObserver`. */
 export function networkOptionsOf(flags: NetworkFlags): ObserverOptions {
   const { address, port, peers, plaintext } = flags
-  return { interface: flags.interface, address, port, peers, secret: readSecrets(flags.secretFile), plaintext }
+  const secret = flags.secret === false ? false : readSecrets(flags.secretFile)
+  return { interface: flags.interface, address, port, peers, secret, plaintext }
 }
+
+/** For the commands whose purpose is to meet whoever is on the network. */
+export const openByDefault = (options: JoinOptions): JoinOptions => ({ ...options, secret: options.secret ?? false })
 
 /** The parser of a flag that may be given several times, each time with one value. */
 export const collect = (text: string, earlier: readonly string[] = []): string[] => [...earlier, text]

@@ -1,4 +1,5 @@
 import { Command, CommanderError } from 'commander'
+import { withoutPasswords } from '../base/input/text.js'
 import { version } from '../base/version.js'
 import { addArgumentRules } from './arguments.js'
 import { report, WRONG_USAGE } from './exit.js'
@@ -69,8 +70,9 @@ async function programFor(wanted: string | undefined): Promise<Command> {
     .version(version)
     .exitOverride()
     .configureOutput({
-      // The value of an unknown option may be a secret, as in --secret=TEXT.
-      outputError: (text, write) => write(text.replace(/^(error: unknown option '[^=']*)=.*'/s, "$1'")),
+      // The value of an unknown option may be a secret, as in --secret=TEXT. A URL may have a password.
+      outputError: (text, write) =>
+        write(withoutPasswords(text.replace(/^(error: unknown option '[^=']*)=.*'/s, "$1'"))),
     })
     .addHelpText(
       'after',

@@ -25,7 +25,6 @@ interface ServeFlags extends WitnessFlags, Pick<JoinOptions, 'slowMember'> {
 
 /** With less, a server can send neither its log nor a map. */
 const MESSAGE_BYTES_MIN = 64
-const NO_SECRET = 'tutti: without --secret-file or $TUTTI_SECRET, anyone on the network can read and join the group\n'
 
 export function serveCommand(): Command {
   const name = new Option('--name <name>', "this server's name, unique in the group")
@@ -67,10 +66,9 @@ Example:
 }
 
 async function serve(group: string, flags: ServeFlags, command: Command): Promise<void> {
-  const { name, log = defaultLogDir(name), http, failureTimeoutMs, slowMember, packetBytes, secretFile } = flags
+  const { name, log = defaultLogDir(name), http, failureTimeoutMs, slowMember, packetBytes } = flags
   const { messageBytesMax, memoryShareMax } = flags
   if (command.getOptionValueSource('name') === 'default' && flags.log === undefined) checkHostName(group, name)
-  if (secretFile === undefined && process.env.TUTTI_SECRET === undefined) process.stderr.write(NO_SECRET)
   const status = http && (await StatusServer.listen(http))
   if (status) process.stdout.write(`status: ${status.url}\n`)
   try {

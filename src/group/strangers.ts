@@ -2,7 +2,7 @@ import type { Ports } from '../base/ports.js'
 import type { Endpoint } from '../base/types.js'
 import { byzantineTagOf } from '../protocol/byzantine/transport/group-tag.js'
 import type { Mismatches } from '../protocol/seal/mismatches.js'
-import { Notices } from '../protocol/seal/notices.js'
+import { Notices, noticeOf } from '../protocol/seal/notices.js'
 import type { CheckedOptions } from '../runtime/options.js'
 import { kindOf, OK, validateHeader } from '../wire/header.js'
 import { HAS_NO_SECRET, isSealedFor, NOTICE, sealedTagOf } from '../wire/sealed.js'
@@ -18,7 +18,7 @@ export function watchStrangers(
 ): (bytes: Uint8Array, from: Endpoint) => void {
   const otherTag = byzantine ? sealedTagOf(group) : byzantineTagOf(group)
   const otherMode = byzantine ? 'ordinary' : 'byzantine'
-  const notices = new Notices(group, HAS_NO_SECRET, network, clock)
+  const notices = new Notices(noticeOf(group, HAS_NO_SECRET), network, clock)
   return (bytes, from) => {
     if (isSealedFor(group, bytes)) {
       mismatches.report('missing', from)

@@ -153,6 +153,7 @@ export class Driver {
       datagram: (bytes, from, _multicast, slab, isLast) => this.#receive(bytes, from, slab, isLast === true),
       failed: error => this.#sink.onNetworkError(error),
       overflowed: datagrams => this.#engine.onOverflow(datagrams),
+      shutOut: from => this.countDrop('host', from),
       refused: endpoint => this.#onRefused(endpoint),
       moved: endpoint => this.#onMoved(endpoint),
       resized: () => this.#sink.onResize?.(),

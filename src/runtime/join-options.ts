@@ -85,10 +85,10 @@ export interface JoinOptions {
   peers?: PeerList | PeersFunction | undefined
   /**
    * Encrypts and authenticates every packet, so that only processes with the secret can join. Create one with
-   * `tutti key --secret`. In a list, the first secret encrypts, and all of them decrypt. Default: none, so anyone on
-   * the network can join.
+   * `tutti key --secret`. In a list, the first secret encrypts, and all of them decrypt. With `false`, the group is not
+   * encrypted, and anyone on the network can read and join it. Default: none, so the group stays on this host.
    */
-  secret?: Secret | readonly Secret[] | undefined
+  secret?: Secret | readonly Secret[] | false | undefined
   /**
    * For turning on encryption in a running group: set 'send' at all members, then 'accept', then remove the option.
    * Until then, anyone on the network can join.

@@ -3,7 +3,7 @@ import { optionError, TuttiError } from '../base/errors.js'
 import { readAddress } from '../base/input/addresses.js'
 import { isPeerList, namesHosts, readPeers } from '../base/input/peers.js'
 import { asBytes, asMs, asNumber, asRate, asShare, rateAdvice } from '../base/input/quantities.js'
-import { show } from '../base/input/text.js'
+import { decoded, show, withoutPasswords } from '../base/input/text.js'
 import type { Ports } from '../base/ports.js'
 import type { Endpoint, GroupState, MemberMeta, Order } from '../base/types.js'
 import { isGiven, rejectMisspeltOptions, unknownKeyOf, unknownOption } from '../base/unknown-options.js'
@@ -11,6 +11,7 @@ import { MEMBERS_MAX as BYZANTINE_MEMBERS_MAX } from '../protocol/byzantine/rost
 import type { EngineConfig } from '../protocol/contract/config.js'
 import type { LoggedKnowledge } from '../protocol/engine/engine.js'
 import { checkKeyring, type Keyring } from '../protocol/seal/keyring.js'
+import { secretsIn } from '../protocol/seal/secrets.js'
 import { groupTagFor } from '../wire/group-name.js'
 import {
   FAILURE_TIMEOUT_MS,
@@ -137,9 +138,9 @@ export function checkOptions(
     order = options.byzantine ? 'total' : 'fifo',
     partition = 'majority',
     limits = {},
-    secret,
     plaintext,
   } = options
+  const secret = options.secret === false ? undefined : options.secret
   checkName('name', name)
   checkKeys('limits', limits, KNOWN_LIMITS)
   if (partition !== 'majority' && partition !== 'continue')
@@ -159,7 +160,7 @@ export function checkOptions(
     address: address('address', options.address) ?? defaultAddress(group),
     port,
     ttl: whole('ttl', options.ttl ?? 1, 0, 255),
-    peers: peersOf(options.peers, port),
+    peers: peersOf(options.peers, port, secret),
     order: checkOrder('order', order),
     safe: checkFlag('safe', options.safe ?? false) || options.byzantine !== undefined,
     ...votingOf(options),
@@ -385,12 +386,14 @@ export function checkName(what: string, name: unknown): void {
     throw optionError(`${what} has an incomplete character, which UTF-8 cannot encode: ${JSON.stringify(name)}`)
 }
 
-function peersOf(peers: unknown, defaultPort: number): CheckedOptions['peers'] {
+function peersOf(peers: unknown, defaultPort: number, secret: unknown): CheckedOptions['peers'] {
   if (peers === undefined) return undefined
-  if (typeof peers === 'function') return bound(signal => callPeers(peers as PeersFunction, signal, defaultPort))
+  const secrets = secret === undefined ? [] : secretsIn(secret).map(decoded)
+  const read = (list: unknown): Endpoint[] => readPeers(list, defaultPort, secrets)
+  if (typeof peers === 'function') return bound(signal => callPeers(peers as PeersFunction, signal, read))
   if (!isPeerList(peers))
     throw optionError(`peers must be a string, a Buffer, an array or a function, not ${show(peers)}`)
-  const endpoints = readPeers(peers, defaultPort)
+  const endpoints = read(peers)
   // An unset environment variable must not leave each member in a group of its own. An empty array only causes a
   // warning in `join`, because the first member of a group may wait for the others to call it.
   const isEmptyArray = Array.isArray(peers) && peers.length === 0
@@ -400,15 +403,23 @@ function peersOf(peers: unknown, defaultPort: number): CheckedOptions['peers'] {
 }
 
 /** @throws TuttiError: ERR_TUTTI_NETWORK if the function fails, ERR_TUTTI_OPTION if it returns no valid list */
-async function callPeers(peers: PeersFunction, signal: AbortSignal, defaultPort: number): Promise<Endpoint[]> {
+async function callPeers(
+  peers: PeersFunction,
+  signal: AbortSignal,
+  read: (list: unknown) => Endpoint[],
+): Promise<Endpoint[]> {
   let result: unknown
   try {
     result = await peers({ signal })
   } catch (cause) {
-    const why = cause instanceof Error ? cause.message : show(cause)
-    throw new TuttiError('ERR_TUTTI_NETWORK', `The function \`peers\` has failed: ${why}`, { cause })
+    const said = cause instanceof Error ? cause.message : cause
+    const told = typeof said === 'string' ? withoutPasswords(said) : said
+    const why = cause instanceof Error ? told : show(told)
+    // `fetch` quotes a URL with a password in its error, and loggers print the cause.
+    const options = told === said ? { cause } : undefined
+    throw new TuttiError('ERR_TUTTI_NETWORK', `The function \`peers\` has failed: ${why}`, options)
   }
-  if (isPeerList(result)) return readPeers(result, defaultPort)
+  if (isPeerList(result)) return read(result)
   throw optionError(`the function peers must return a string, a Buffer or an array, not ${show(result)}`)
 }
 

@@ -5,6 +5,9 @@ export const decoded = (bytes: Uint8Array): string =>
 /** The entries of a list. Commas, semicolons and white space separate them, and quotes around them are dropped. */
 export const entriesIn = (list: string): string[] => list.match(/[^\s,;"']+/g) ?? []
 
+/** Hides the credentials of each URL in a text. */
+export const withoutPasswords = (text: string): string => text.replace(/:\/\/\S*@/g, '://***@')
+
 const SHOWN_CHARS_MAX = 60
 
 /** Quotes a wrong value for an error message. */

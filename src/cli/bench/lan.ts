@@ -10,6 +10,7 @@ import {
   atLeast,
   joinOptionsOf,
   type MemberFlags,
+  openByDefault,
   positiveNumber,
   zeroOrMore,
 } from '../member-options.js'
@@ -64,7 +65,11 @@ async function measure(flags: LanFlags): Promise<void> {
   await warnIfBusy()
   const result = await runLan({
     load: { members, senders, size, rate, order, warmUp, seconds },
-    member: { ...joinOptionsOf(flags), log: log === undefined ? undefined : { dir: log }, signal: interruption() },
+    member: {
+      ...openByDefault(joinOptionsOf(flags)),
+      log: log === undefined ? undefined : { dir: log },
+      signal: interruption(),
+    },
     onNotice,
     onSecond: (elapsed, figures) => onNotice(lineOf(elapsed, figures)),
   })

@@ -2,7 +2,7 @@ import { hostname } from 'node:os'
 import { Command } from 'commander'
 import { type Group, join, TuttiError } from 'tutti'
 import { type ClientFlags, clientOption, joinOptionsWithClient } from '../client-option.js'
-import { addMemberOptions, faultsOption, wholeNumber } from '../member-options.js'
+import { addMemberOptions, faultsOption, openByDefault, wholeNumber } from '../member-options.js'
 import { onOutputError } from '../output.js'
 import { printable, styler } from '../terminal.js'
 import { Board, NAME_CHARS_MAX } from './board.js'
@@ -57,7 +57,8 @@ async function draw(groupName: string, flags: DrawFlags): Promise<void> {
     // A whiteboard is of use to each side of a network partition, and `Board` merges the drawings later.
     // Only the member that creates the group can choose that.
     const partition = flags.client ? undefined : 'continue'
-    group = await join(groupName, { ...joinOptionsWithClient(flags), faults, partition, signal: stop.signal, waiting })
+    const options = openByDefault(joinOptionsWithClient(flags))
+    group = await join(groupName, { ...options, faults, partition, signal: stop.signal, waiting })
   } catch (error) {
     if (stop.signal.aborted) return
     throw error

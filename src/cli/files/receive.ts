@@ -40,7 +40,8 @@ export function receiveCommand(): Command {
 Example:
   tutti receive images ./incoming
 
-Without a secret, anybody on the network can send files.`,
+Without a secret, only processes of this host can send files. With --no-secret,
+anybody on the network can.`,
     )
   return addMemberOptions(command).addOption(clientOption()).action(runReceive)
 }

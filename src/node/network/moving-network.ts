@@ -59,6 +59,8 @@ export async function openMovingNetwork(options: MovingNetworkOptions): Promise<
   const resolver = peers && new PeerResolver({ ...options, peers })
   try {
     await resolver?.first()
+    await options.guard?.checkPeers(resolver?.endpoints ?? [])
+    throwIfAborted(options.guard?.rejection)
     return new MovingNetwork(options, resolver, await openOnceLinked(options, resolver?.endpoints))
   } catch (error) {
     resolver?.close()
@@ -147,6 +149,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
 
   setPeers(peers: readonly Endpoint[]): void {
     this.inner.setPeers(peers)
+    void this.#options.guard?.checkPeers(peers)
   }
 
   override reach(endpoints: readonly Endpoint[], packetBytes?: number, takesCopies?: boolean): void {
@@ -287,8 +290,9 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     if (isUp && (isBroken || current.scopeId !== at.scopeId)) return this.#moveTo(current)
     if (isUp && quietLooks === 0 && this.#peerLocation === 'on other hosts') return this.#stay()
     const isRenewalDue = quietLooks > 0 && (quietLooks <= RESUBSCRIBE_SECONDS || second % RESUBSCRIBE_SECONDS === 0)
+    const needsSwitch = this.#options.guard === undefined && this.#peerLocation !== 'on this host' && !at.loopback
     // If a socket leaves by an address that is gone, Linux keeps the device in the group, and never reports it again.
-    if (isUp && isRenewalDue && this.#peerLocation !== 'on this host' && !at.loopback) this.inner.memberships?.renew()
+    if (isUp && isRenewalDue && needsSwitch) this.inner.memberships?.renew()
     this.#listenElsewhere()
     if (this.#next !== null && performance.now() >= this.#next.atMs) {
       this.#home = this.#next.at

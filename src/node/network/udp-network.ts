@@ -1,9 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { NOTHING } from '../../base/async.js'
 import { invariant, TuttiError } from '../../base/errors.js'
 import type { NetworkHandler, NetworkPort, PeerContact } from '../../base/ports.js'
 import type { Slab } from '../../base/slab.js'
 import type { Endpoint, ReadPath } from '../../base/types.js'
+import { Notices } from '../../protocol/seal/notices.js'
 import { TRAIN_BYTES_MAX, TRAIN_PACKETS_MAX } from '../../wire/limits.js'
+import { isRefusal } from '../../wire/other-hosts.js'
 import { isSearch } from '../../wire/sealed.js'
 import { addressFor, awaitCheck } from '../addresses/interface-choice.js'
 import { canonical, familyOf, hostOf, type InterfaceAddress, scoped } from '../addresses/interfaces.js'
@@ -30,6 +33,8 @@ import {
 } from '../sockets/udp-socket.js'
 import { DataRoute } from './data-route.js'
 import { FailureReports } from './failure-reports.js'
+import type { HostGuard } from './host-guard.js'
+import { startKnocking } from './knock.js'
 import { remedies } from './remedies.js'
 import { SilentHosts } from './silent-hosts.js'
 import { TrainLossDetector } from './train-loss-detector.js'
@@ -53,7 +58,7 @@ export async function openUdpNetwork(
   place?: { at: InterfaceAddress; port: number },
 ): Promise<UdpNetwork> {
   checkUdpOptions(options)
-  const { peers } = options
+  const { peers, guard } = options
   const group = peers ? undefined : options.address
   const at = place?.at ?? (await addressFor(options))
   if (options.isObserver && place === undefined) await awaitCheck(at)
@@ -70,7 +75,9 @@ export async function openUdpNetwork(
     if (!group) return new UdpNetwork(options, at, local, sending, undefined)
     const to = scoped(group, at)
     await checkRoute(at, to, options.port, local)
-    const { ttl = 1 } = options
+    const ttl = guard ? 0 : (options.ttl ?? 1)
+    // Linux sends a multicast with a TTL of 0 out, unless the host is in the group. So the socket that sends joins it.
+    if (guard && !at.loopback) sending.promised.addMembership(group, multicastInterface(at))
     sending.promised.setMulticastInterface(multicastInterface(at)).setMulticastTTL(ttl).setMulticastLoopback(true)
     if (at.family === 6) sending.native?.setMulticastHops(ttl)
     if (options.isObserver) return new UdpNetwork(options, at, local, sending, undefined)
@@ -133,6 +140,10 @@ export class UdpNetwork implements NetworkPort {
   readonly #failures: FailureReports
   readonly #probes: ProbeSockets
   readonly #warn: UdpNetworkOptions['warn']
+  readonly #guard: HostGuard | undefined
+  readonly #refusals: Notices | undefined
+  readonly #onRefusal: UdpNetworkOptions['onRefusal']
+  readonly #stopKnocking: (() => void) | undefined
   readonly #trains = new TrainLossDetector()
   readonly #silent: SilentHosts
   /** A Byzantine group has no failure detector, and keeps its absent members. */
@@ -181,6 +192,13 @@ export class UdpNetwork implements NetworkPort {
       () => this.#size.remedy,
     )
     this.#warn = options.warn
+    const { guard, ttl = 1 } = options
+    this.#guard = guard
+    // These bypass the sender, so that no other host can cause a report of a failed send.
+    const unicast = (to: Endpoint, bytes: Uint8Array): void =>
+      sending.promised.socket.send(bytes, to.port, to.address, NOTHING)
+    this.#refusals = guard && new Notices(guard.refusal, { unicast }, { now })
+    this.#onRefusal = options.onRefusal
     this.#silent = new SilentHosts(local)
     this.#areMembersProbed = !options.findsEveryMember
     this.#probes = new ProbeSockets(
@@ -205,7 +223,10 @@ export class UdpNetwork implements NetworkPort {
     this.memberships = receiving && new Memberships(receiving.promised.socket, group!, at)
     this.#targets = group === undefined ? [] : [{ address: scoped(group, at), port: options.port }]
     this.#memberTargets = this.#targets
-    if (receiving && !this.#ownFiltered) this.#route = new DataRoute(sending.promised.socket, at, this.#targets)
+    if (receiving && !this.#ownFiltered)
+      this.#route = new DataRoute(sending.promised.socket, at, this.#targets, guard !== undefined)
+    if (guard && receiving && !at.loopback && ttl > 0)
+      this.#stopKnocking = startKnocking(guard, at, this.#targets[0], ttl)
     const goal = options.isObserver ? 'survey' : options.findsEveryMember ? 'every' : 'any'
     this.#search = options.peers && new PeerSearch(this.endpoint, options.port, goal)
     this.setPeers(options.peers ?? [])
@@ -255,23 +276,37 @@ export class UdpNetwork implements NetworkPort {
     if (this.#search === undefined) {
       const sent = this.#sender.sent
       const routed = this.#route?.prepare(isData, this.#dgramReceivers.at(-1)?.backlogMs ?? 0)
-      this.#sender.sendToAll(bytes, offset, length, packetBytes, routed ?? targets)
+      this.#sender.sendToAll(bytes, offset, length, packetBytes, this.#permitted(routed ?? targets))
       if (this.#ownFiltered && !this.memberships?.isRenewing) this.#multicasts += this.#sender.sent - sent
       return
     }
     const nowMs = now()
     const answering = this.#silent.answering(targets, nowMs)
-    this.#sender.sendToAll(bytes, offset, length, packetBytes, answering)
+    this.#sender.sendToAll(bytes, offset, length, packetBytes, this.#permitted(answering))
     if (answering !== targets)
       for (const to of targets) if (!answering.includes(to)) this.unicast(to, bytes, offset, length, packetBytes)
     if (length > packetBytes || this.#silent.isLinkDown || !isSearch(bytes, offset, length)) return
-    this.#search.search(bytes.subarray(offset, offset + length), nowMs, (to, envelope) =>
-      this.#sender.send(envelope, 0, envelope.length, Math.max(packetBytes, envelope.length), to),
-    )
+    this.#search.search(bytes.subarray(offset, offset + length), nowMs, (to, envelope) => {
+      if (this.#maySendTo(to))
+        this.#sender.send(envelope, 0, envelope.length, Math.max(packetBytes, envelope.length), to)
+    })
+  }
+
+  #permitted(targets: readonly Endpoint[]): readonly Endpoint[] {
+    return this.#guard === undefined || targets.every(this.#maySendTo) ? targets : targets.filter(this.#maySendTo)
+  }
+
+  readonly #maySendTo = (to: Endpoint): boolean => {
+    if (this.#guard === undefined) return true
+    // A broken socket may have lost the membership that keeps its multicasts on the host.
+    if (this.#receiving !== undefined && to === this.#targets[0]) return !this.isBroken
+    // An IPv4 socket can send nothing once its address is gone. An IPv6 socket would send to the router.
+    return (this.at.family === 4 && to.address === this.endpoint.address) || this.#guard.isHere(to.address)
   }
 
   unicast(to: Endpoint, bytes: Uint8Array, offset: number, length: number, packetBytes = this.packetBytes): void {
     checkTrain(length, packetBytes)
+    if (!this.#maySendTo(to)) return
     const nowMs = now()
     if (this.#silent.isSilent(to, nowMs)) {
       const traffic = isSearch(bytes, offset, length) ? 'search' : 'view'
@@ -288,7 +323,9 @@ export class UdpNetwork implements NetworkPort {
   }
 
   probe(to: Endpoint, bytes: Uint8Array): void {
-    if (this.#handler === undefined || !this.#silent.admitProbe(to, now()) || this.#probes.probe(to, bytes)) return
+    if (this.#handler === undefined || !this.#silent.admitProbe(to, now())) return
+    // A probe's socket is not bound, so it would still send to an address that this host has lost.
+    if (this.#guard?.isHere(to.address) !== false && this.#probes.probe(to, bytes)) return
     // A live member still answers, but a closed port goes unnoticed.
     this.unicast(to, bytes, 0, bytes.length)
   }
@@ -354,6 +391,7 @@ export class UdpNetwork implements NetworkPort {
   async #close(lingerMs: number): Promise<void> {
     this.isBroken = true
     this.#stopChecking?.()
+    this.#stopKnocking?.()
     this.memberships?.close()
     this.#handler = undefined
     this.#probes.close()
@@ -381,6 +419,10 @@ export class UdpNetwork implements NetworkPort {
     const unfiltered = multicast && !this.#ownFiltered
     const pass = (bytes: Uint8Array, from: Endpoint, slab: Slab | undefined, isLast: boolean): void => {
       if (unfiltered && this.#isOwn(from)) return
+      if (from.address !== this.endpoint.address) {
+        if (this.#guard?.isHere(from.address) === false) return this.#shutOut(bytes, from)
+        if (isRefusal(bytes)) return this.#onRefusal?.(bytes, from)
+      }
       this.#silent.onHeard(from, now())
       const packets = this.#search === undefined ? bytes : this.#search.receive(bytes, from, now, this.#handler)
       if (packets !== undefined) this.#handler?.datagram(packets, from, multicast, slab, isLast)
@@ -408,12 +450,21 @@ export class UdpNetwork implements NetworkPort {
     receiver.start()
   }
 
+  #shutOut(bytes: Uint8Array, from: Endpoint): void {
+    if (this.#handler === undefined) return
+    this.#handler.shutOut?.(from)
+    const packets = this.#search === undefined ? bytes : this.#search.receive(bytes, from, now, this.#handler)
+    if (packets !== undefined && this.#guard!.onDropped(packets, from) && !this.isBroken) this.#refusals!.send(from)
+  }
+
   #isOwn(from: Endpoint): boolean {
     return from.port === this.endpoint.port && hostOf(from.address) === hostOf(this.endpoint.address)
   }
 
   #onError(error: NodeJS.ErrnoException): void {
     if (BROKEN.has(error.code ?? '')) this.isBroken = true
+    // Linux forgets the memberships of a device that loses IPv6 for a moment, and a missing route is the only sign.
+    if (this.#guard && this.at.family === 6 && error.code === 'ENETUNREACH') this.isBroken = true
     this.#failures.add(error)
   }
 

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net'
 import { optionError } from '../../base/errors.js'
 import type { Endpoint } from '../../base/types.js'
+import type { HostGuard } from './host-guard.js'
 
 export interface UdpNetworkOptions {
   /** Name or address of a network interface. Default: the interface of the default route, else loopback. */
@@ -28,6 +29,10 @@ export interface UdpNetworkOptions {
    * false.
    */
   readonly findsEveryMember?: boolean
+  /** Keeps the port on this host. Default: none, so it reaches any host. */
+  readonly guard?: HostGuard | undefined
+  /** Called with each datagram by which another host says that its members stay on that host. */
+  readonly onRefusal?: (datagram: Uint8Array, from: Endpoint) => void
   readonly warn?: (message: string) => void
 }
 

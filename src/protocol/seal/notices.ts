@@ -8,22 +8,28 @@ import { NOTICE, sealedTagOf, writeSealedHeader } from '../../wire/sealed.js'
 const PERIOD_MS = 250
 const NOTICES_MAX = 16
 
+/** The notice that the secrets differ. @param reason  HAS_SECRET or HAS_NO_SECRET */
+export function noticeOf(group: string, reason: number): Uint8Array {
+  const notice = new Uint8Array(HEADER_BYTES)
+  writeSealedHeader(notice, 0, NOTICE, sealedTagOf(group), 0, reason, HEADER_BYTES)
+  return notice
+}
+
 /**
- * Tells processes that their secret does not fit. An observer, or a joiner that no `peers` list names, would otherwise
- * hear nothing.
+ * Tells processes why they are ignored. An observer, or a joiner that no `peers` list names, would otherwise hear
+ * nothing.
  */
 export class Notices {
-  readonly #network: NetworkPort
+  readonly #network: Pick<NetworkPort, 'unicast'>
   readonly #clock: Pick<ClockPort, 'now'>
-  readonly #notice = new Uint8Array(HEADER_BYTES)
+  readonly #notice: Uint8Array
   readonly #notified = new Set<string>()
   #periodEndMs = Number.NEGATIVE_INFINITY
 
-  /** @param reason  HAS_SECRET or HAS_NO_SECRET */
-  constructor(group: string, reason: number, network: NetworkPort, clock: Pick<ClockPort, 'now'>) {
+  constructor(notice: Uint8Array, network: Pick<NetworkPort, 'unicast'>, clock: Pick<ClockPort, 'now'>) {
     this.#network = network
     this.#clock = clock
-    writeSealedHeader(this.#notice, 0, NOTICE, sealedTagOf(group), 0, reason, HEADER_BYTES)
+    this.#notice = notice
   }
 
   send(to: Endpoint): void {
@@ -35,6 +41,6 @@ export class Notices {
     // dgram throws at an attempt to send to port 0.
     if (to.port === 0 || this.#notified.size === NOTICES_MAX || this.#notified.has(keyOf(to))) return
     this.#notified.add(keyOf(to))
-    this.#network.unicast(to, this.#notice, 0, HEADER_BYTES)
+    this.#network.unicast(to, this.#notice, 0, this.#notice.length)
   }
 }

@@ -37,7 +37,7 @@ import {
 import { portableCipher } from './cipher.js'
 import type { Keyring } from './keyring.js'
 import type { Mismatch, Mismatches } from './mismatches.js'
-import { Notices } from './notices.js'
+import { Notices, noticeOf } from './notices.js'
 import { type Held, SenderEpoch, TOKEN_BYTES } from './sender.js'
 import { Senders } from './senders.js'
 import { SealSession } from './session.js'
@@ -94,7 +94,7 @@ export class SealedNetwork extends NetworkDecorator {
     this.#keyring = options.keyring
     this.#senders = new Senders(options.isPerEndpoint ?? false)
     this.#groupTag = sealedTagOf(options.group)
-    this.#notices = new Notices(options.group, HAS_SECRET, network, options.clock)
+    this.#notices = new Notices(noticeOf(options.group, HAS_SECRET), network, options.clock)
     this.#session = new SealSession(this.#cipher, this.#groupTag, options.keyring.secrets[0])
   }
 
