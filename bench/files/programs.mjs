@@ -7,13 +7,21 @@ const BUFFER_BYTES = String(8 << 20)
 
 /**
  * The command lines of each program. `ready` matches the output of a receiver that waits for the sender. The others
- * have options that suit the link, while tutti has its defaults.
+ * have options that suit the link, while tutti has its defaults. No program encrypts.
  */
 export const PROGRAMS = {
   tutti: {
-    receiver: ({ dir }) => [...TUTTI, 'receive', 'files', dir],
+    receiver: ({ dir }) => [...TUTTI, 'receive', 'files', dir, '--no-secret'],
     ready: /waits for files/,
-    sender: ({ file, addresses }) => [...TUTTI, 'send', 'files', file, '--receivers', String(addresses.length)],
+    sender: ({ file, addresses }) => [
+      ...TUTTI,
+      'send',
+      'files',
+      file,
+      '--receivers',
+      String(addresses.length),
+      '--no-secret',
+    ],
   },
   uftp: {
     needs: 'uftpd',

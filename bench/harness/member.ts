@@ -29,7 +29,7 @@ async function main(settings: RunSettings & { readonly rank: number }): Promise<
     trains,
     order,
     safe,
-    secret: settings.secret,
+    secret: settings.secret ?? false,
     log: log && { checkpointBytes: Number.POSITIVE_INFINITY, ...log, dir: `${log.dir}/${rank}` },
     ...(settings.majority && { servers: members, confirm: 'majority', failureTimeoutMs: 3_000 }),
   })

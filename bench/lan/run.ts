@@ -29,6 +29,7 @@ export async function runLan(options: LanRunOptions): Promise<LanResult & { read
       failureTimeoutMs: FAILURE_TIMEOUT_MS,
       waiting: ({ remedy }) => onNotice?.(`waiting: ${remedy}`),
       ...member,
+      secret: member.secret ?? false,
       expect: 1,
       order: settings.order,
       meta: JSON.parse(JSON.stringify(settings)),

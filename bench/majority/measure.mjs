@@ -14,6 +14,7 @@ const tutti = (confirm, failureTimeoutMs) => ({
     group: 'bench',
     name,
     servers: 3,
+    secret: false,
     log: { dir },
     confirm,
     failureTimeoutMs,

@@ -9,6 +9,8 @@
  *
  * The environment variable RULES sets the version of the changes that this server sends. Raise it only when all
  * servers have the code for the new version.
+ *
+ * On several machines, set TUTTI_SECRET to the same secret on each. `tutti key --secret` creates one.
  */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -21,7 +23,14 @@ const version = Number(process.env.RULES ?? 1)
 if (!(version >= 1 && version <= VERSION)) throw new Error(`RULES must be from 1 to ${VERSION}`)
 
 const log = { dir: `${process.env.DATA ?? 'data'}/${name}` }
-const group = await join('bookings', { name, servers: 3, log, leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
+const group = await join('bookings', {
+  name,
+  servers: 3,
+  secret: process.env.TUTTI_SECRET,
+  log,
+  leaveOn: ['SIGINT', 'SIGTERM'],
+  exitOnFailure: true,
+})
 const show = await group.replicate('show', bookings)
 
 /** Validates the input before it is sent, because a change that makes `apply` throw would throw at every server. */

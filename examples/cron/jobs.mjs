@@ -1,5 +1,7 @@
 /**
  * Runs each job in only one process. Start this file on every machine: node jobs.mjs
+ *
+ * On several machines, set TUTTI_SECRET to the same secret on each. `tutti key --secret` creates one.
  */
 import cron from 'node-cron'
 import { join } from 'tutti'
@@ -7,6 +9,7 @@ import { runCoordinator } from 'tutti/run-once'
 
 const group = await join('jobs', {
   servers: 3, // the number of members that vote; a majority of them must run
+  secret: process.env.TUTTI_SECRET, // without a secret, the group stays on this machine
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
   exitOnFailure: true,
 })

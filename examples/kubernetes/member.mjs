@@ -12,7 +12,7 @@ const { PEERS = '', SERVERS = '3', POD_NAME, LOG_DIR, STATUS_PORT = '7476' } = p
 const joining = join('orders', {
   name: POD_NAME,
   peers: PEERS,
-  secret: process.env.TUTTI_SECRET ?? '', // an unset variable is an error, and does not turn encryption off
+  secret: process.env.TUTTI_SECRET,
   log: LOG_DIR ? { dir: LOG_DIR } : undefined,
   servers: Number(SERVERS),
   confirm: LOG_DIR ? 'majority' : 'all', // with logs, writes do not wait for a stalled or dead pod

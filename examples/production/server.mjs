@@ -8,7 +8,7 @@ const group = await join('orders', {
   name, // unique in the group, and the same after a restart
   servers: 3, // any two keep the group running, and one server never acts alone
   peers, // the addresses of the hosts, because most clouds have no multicast
-  secret: readFileSync('secret'), // without a secret, anyone on the network can read and join
+  secret: readFileSync('secret'), // encrypts the traffic, and keeps strangers out
   log: { dir: `data/${name}` }, // on a local disk, so that committed map writes survive a power cut
   confirm: 'majority', // a write waits for the server that orders it, and for one other server
   failureTimeoutMs: 3_000, // must be longer than any stall of your event loop

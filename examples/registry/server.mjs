@@ -6,6 +6,8 @@
  *     curl localhost:3000/services
  *     TOKEN=$(curl --data ann localhost:3000/sessions)
  *     curl localhost:3001/sessions/$TOKEN
+ *
+ * On several machines, set TUTTI_SECRET to the same secret on each. `tutti key --secret` creates one.
  */
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
@@ -17,7 +19,13 @@ import { ReplicatedMap } from 'tutti/map'
 const ttl = Number(process.env.SESSION_MS ?? 30_000)
 const meta = { zone: process.env.ZONE ?? 'local' }
 
-const group = await join('registry', { servers: 3, meta, leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
+const group = await join('registry', {
+  servers: 3,
+  secret: process.env.TUTTI_SECRET,
+  meta,
+  leaveOn: ['SIGINT', 'SIGTERM'],
+  exitOnFailure: true,
+})
 const services = await ReplicatedMap.open(group, 'services')
 const sessions = await ReplicatedMap.open(group, 'sessions')
 

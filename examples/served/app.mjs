@@ -11,7 +11,7 @@ const { PEERS, PORT = 3000 } = process.env
 const group = await join('orders', {
   voter: false, // a client: the dedicated servers vote and keep the logs
   peers: PEERS, // the hosts of the dedicated servers
-  secret: process.env.TUTTI_SECRET ?? '', // an unset variable is an error, and does not turn encryption off
+  secret: process.env.TUTTI_SECRET,
   leaveOn: ['SIGINT', 'SIGTERM'],
   exitOnFailure: true,
 })

@@ -5,13 +5,20 @@
  *     PORT=3001 node settings.mjs                          # in another one, or on another machine
  *     curl -X PUT --data on localhost:3000/dark-mode
  *     curl localhost:3001/dark-mode
+ *
+ * On several machines, set TUTTI_SECRET to the same secret on each. `tutti key --secret` creates one.
  */
 import { createServer } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { join } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 
-const group = await join('settings', { servers: 3, leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
+const group = await join('settings', {
+  servers: 3,
+  secret: process.env.TUTTI_SECRET,
+  leaveOn: ['SIGINT', 'SIGTERM'],
+  exitOnFailure: true,
+})
 const settings = await ReplicatedMap.open(group, 'settings')
 
 settings.on('change', (name, value, from) => console.log(`${from.name} has set ${name} to ${value}`))

@@ -11,6 +11,7 @@ const CUE_SHEET = ['House lights out', 'Overture', 'Curtain up, warm front light
 const group = await join('show', {
   name: process.argv[2],
   servers: 3, // only a majority has a leader, so two machines never control the lights at once
+  secret: process.env.TUTTI_SECRET, // without a secret, the group stays on this machine
   leaveOn: ['SIGINT'],
   exitOnFailure: true,
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),

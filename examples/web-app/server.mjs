@@ -1,6 +1,8 @@
 /**
  * Express with a rate limit, Socket.IO, a cron job, a shared map and monitoring, all in one group.
  * Start it on each host: node server.mjs
+ *
+ * On several machines, set TUTTI_SECRET to the same secret on each. `tutti key --secret` creates one.
  */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
@@ -18,7 +20,12 @@ import { createAdapter } from 'tutti/socket.io'
 const { PORT = 3000, MONITOR_PORT = 7476, NODE_APP_INSTANCE = 0, PEERS } = process.env
 
 // The monitor listens before `join` resolves, so that it can answer health checks while the member waits.
-const joining = join('web-app', { partition: 'continue', peers: PEERS, exitOnFailure: true })
+const joining = join('web-app', {
+  partition: 'continue',
+  peers: PEERS,
+  secret: process.env.TUTTI_SECRET,
+  exitOnFailure: true,
+})
 const monitor = createServer(observe(joining)).listen(Number(MONITOR_PORT) + Number(NODE_APP_INSTANCE), '127.0.0.1')
 const group = await joining
 const reports = await ReplicatedMap.open(group, 'reports')

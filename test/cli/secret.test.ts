@@ -1,9 +1,11 @@
+import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { pino } from 'pino'
 import { join, openObserver } from 'tutti'
 import { afterAll, afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import { distFile } from '../../src/base/package-files.js'
+import { networkOptionsOf } from '../../src/cli/member-options.js'
 import { readSecrets } from '../../src/cli/secrets.js'
 import { allowWarnings } from '../warnings/warnings.js'
 import { ownGroup, runTutti } from './pipe-process.js'
@@ -36,19 +38,55 @@ test('an empty variable is not an open group, and a secret in place of a path is
   expect(() => readSecrets([SECRET])).toThrow(/^(?!.*of a test).*ENOENT/)
 })
 
-test.each([
-  [{}, 1],
-  [{ secret: undefined }, 0],
-  [{ secret: SECRET }, 0],
-])('a program that ignores TUTTI_SECRET is warned: %o', { tags: 'slow' }, async (options, count) => {
+test.each([{}, { secret: undefined }])('a program that ignores TUTTI_SECRET is refused: %o', async options => {
   vi.stubEnv('TUTTI_SECRET', SECRET)
+  const error = await join('shop', { interface: '127.0.0.1', ...options }).catch(error => error)
+  expect(error).toMatchObject({ code: 'ERR_TUTTI_OPTION', message: expect.stringContaining('TUTTI_SECRET is set') })
+  expect(error.message).not.toContain(SECRET)
+})
+
+test.each([
+  [SECRET, SECRET, true],
+  [SECRET, false, false],
+  [undefined, undefined, false],
+] as const)('with TUTTI_SECRET=%s, `secret: %s` joins', { tags: 'slow' }, async (variable, secret, isSealed) => {
+  vi.stubEnv('TUTTI_SECRET', variable)
   const [name, , , , port] = ownGroup()
-  const lines: string[] = []
-  const logger = pino({ level: 'warn' }, { write: line => lines.push(line) })
-  const group = await join(name, { interface: '127.0.0.1', port: Number(port), logger, ...options })
+  const group = await join(name, { interface: '127.0.0.1', port: Number(port), secret })
+  expect(group.stats().sealed).toBe(isSealed)
   await group.leave()
-  const warning = expect.stringContaining("`secret: process.env.TUTTI_SECRET ?? ''`")
-  expect(lines.filter(line => line.includes('TUTTI_SECRET_UNUSED'))).toEqual(Array(count).fill(warning))
+})
+
+test('--no-secret overrides the variable, and excludes the flags of a secret', async () => {
+  vi.stubEnv('TUTTI_SECRET', SECRET)
+  expect(networkOptionsOf({ secret: false }).secret).toBe(false)
+  expect(networkOptionsOf({ secret: true }).secret).toBe(SECRET)
+  for (const flags of [
+    ['--secret-file', file],
+    ['--plaintext', 'send'],
+  ]) {
+    const { code, stderr } = await runHere('top', ...ownGroup(), '--no-secret', ...flags)
+    expect([code, stderr]).toEqual([2, expect.stringContaining('cannot be used with')])
+  }
+  await expect(join('shop', { secret: false, plaintext: 'send' })).rejects.toThrow('plaintext needs a secret')
+})
+
+test.runIf(process.platform !== 'win32')('the file of `tutti key --secret` is private', { tags: 'slow' }, () => {
+  const path = `${dir}/created`
+  execFileSync('sh', [
+    '-c',
+    'umask 022; "$0" "$1" key --secret > "$2"',
+    process.execPath,
+    distFile('src/cli/main.js'),
+    path,
+  ])
+  expect(statSync(path).mode & 0o777).toBe(0o600)
+  expect(readFileSync(path, 'utf8')).toMatch(/^[\w-]{43}\n$/)
+})
+
+test.each(['--peers', '--servers'])('the password in a URL after %s is not printed', async flag => {
+  const { code, stderr } = await runHere('witness', ...ownGroup(), flag, 'nats://app:hunter2@127.0.0.1:4222')
+  expect([code, stderr]).toEqual([2, expect.stringMatching(/^(?!.*hunter2).*peers/s)])
 })
 
 test.each(['--secret', '--secret-fil'])('the value of the unknown option %s is not printed', async flag => {

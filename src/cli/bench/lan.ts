@@ -10,7 +10,6 @@ import {
   atLeast,
   joinOptionsOf,
   type MemberFlags,
-  openByDefault,
   positiveNumber,
   zeroOrMore,
 } from '../member-options.js'
@@ -66,7 +65,7 @@ async function measure(flags: LanFlags): Promise<void> {
   const result = await runLan({
     load: { members, senders, size, rate, order, warmUp, seconds },
     member: {
-      ...openByDefault(joinOptionsOf(flags)),
+      ...joinOptionsOf(flags),
       log: log === undefined ? undefined : { dir: log },
       signal: interruption(),
     },

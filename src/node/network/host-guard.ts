@@ -29,7 +29,7 @@ export interface HostGuardOptions {
   readonly warn: (problem: string) => void
 }
 
-/** Decides with whom a member without a secret may talk, and reports its group's other hosts. It outlives the sockets. */
+/** Decides with whom a member without a secret may talk, and reports the other hosts of its group. */
 export class HostGuard {
   readonly knock: Uint8Array
   readonly refusal: Uint8Array

@@ -43,6 +43,7 @@ describe('a question changes nothing', () => {
   /** These only fill a cache, or drop entries that have expired. */
   const CACHES = [
     'Database.#inspected',
+    'OwnAddresses.#list',
     'QuorumLoss.#counted',
     'SendManager.#isInMinority',
     'SilentHosts.#hostAt',

@@ -8,10 +8,12 @@ test('the production program has exactly the options of the example', () => {
   expect(joinIn('programs/server.mjs')).toBe(joinIn('../../../examples/production/server.mjs'))
 })
 
-test('the LAN program has no options', () => {
-  expect(textOf('programs/lan.mjs')).toContain("await join('hall')\n")
+test('the LAN program has no options but the one that opens it', () => {
+  expect(textOf('programs/lan.mjs')).toContain("await join('hall', OPEN)\n")
 })
 
-test('the ledger has exactly the options of the Byzantine guide', () => {
-  expect(joinIn('programs/ledger.mjs')).toBe(joinIn('../../../examples/byzantine/ledger.mjs'))
+test('the ledger has exactly the options of the Byzantine guide, and is open', () => {
+  expect(joinIn('programs/ledger.mjs').replace('  ...OPEN,\n', '')).toBe(
+    joinIn('../../../examples/byzantine/ledger.mjs'),
+  )
 })

@@ -35,12 +35,12 @@ export class Member extends PipeProcess {
     id: string,
   ): Member {
     const { group = 'lab', through = [] } = options
-    return new Member(name, [group, ...args], [...host.launcher, ...through], id)
+    return new Member(name, [group, ...args, ...openFlags([...args, ...through])], [...host.launcher, ...through], id)
   }
 
   /** Starts `tutti pipe` without `--name`. */
   static unnamed(host: Host, name: string, through: readonly string[] = []): Member {
-    return Member.command(host, name, [...through, process.execPath, MAIN, 'pipe', 'lab'])
+    return Member.command(host, name, [...through, process.execPath, MAIN, 'pipe', 'lab', ...openFlags(through)])
   }
 
   /** Starts another command. */
@@ -144,6 +144,12 @@ export class Member extends PipeProcess {
     const log = this.stderr === '' ? '' : `; ${this.stderr.trim()}`
     return `${this.name} [${this.names}] ${counts.join(', ')}${shortened(last)}${shortened(log)}`
   }
+}
+
+/** The members of a lab span hosts. They do so without a secret, unless the command or the environment has one. */
+function openFlags(words: readonly string[]): string[] {
+  const hasSecret = words.some(word => word === '--secret-file' || word.startsWith('TUTTI_SECRET='))
+  return hasSecret || process.env.TUTTI_SECRET !== undefined ? [] : ['--no-secret']
 }
 
 const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`

@@ -7,13 +7,15 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symli
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { Lan } from '../../../bench/harness/namespaces/lan.js'
 import { Namespace } from '../../../bench/harness/namespaces/namespace.js'
 import manifest from '../../../package.json' with { type: 'json' }
 import { commandsIn } from '../../cli/run-here.js'
 import { expectShown } from '../../repo/docs/outputs.js'
 import { SOAK } from '../../tier.js'
 import { notePrintedWarnings } from '../../warnings/warnings.js'
+import { start } from '../namespaces/process.js'
 import { SESSIONS } from './commands.js'
 import { UserShell } from './user-shell.js'
 
@@ -187,6 +189,36 @@ describe.runIf(isRoot)('the installed package (root)', () => {
       expect(a.output.stderr + b.output.stderr).toBe('')
     },
   )
+
+  test('the README takes its example to a second machine, which is refused without that step', async () => {
+    const lan = Lan.of(2)
+    onTestFinished(() => lan.remove())
+    const projects = [folder, join(temporary, 'second-project')]
+    cpSync(folder, projects[1], { recursive: true, verbatimSymlinks: true })
+    const shell = (i: number, script: string) =>
+      start(lan.hosts[i], [
+        'sh',
+        '-ec',
+        `cd ${projects[i]}; ${script.replace(/^scp (.*) second:project\//m, `cp $1 ${projects[1]}`)}`,
+      ])
+
+    for (const project of projects) writeFileSync(join(project, 'hello.mjs'), readmeExample())
+    const lone = shell(0, 'node hello.mjs a')
+    await expect.poll(lone.output).toMatch('waiting')
+    for (const { code, output } of [shell(1, 'node hello.mjs b'), lone])
+      expect([await code, output()]).toEqual([1, expect.stringContaining('tutti key --secret')])
+
+    const [, section] = /### On a second machine\n([\s\S]*?)\n## /.exec(readme)!
+    const [, context, added] = /```diff\n (.*)\n\+(.*)\n```/.exec(section)!
+    writeFileSync(join(folder, 'hello.mjs'), readmeExample().replace(context, `${context}\n${added}`))
+    const [first, second] = [...section.matchAll(/```sh\n([\s\S]*?)```/g)].map(([, script]) => script)
+    const a = shell(0, first)
+    await expect.poll(a.output).toMatch('waiting')
+    const b = shell(1, second)
+    expect([await a.code, await b.code]).toEqual([0, 0])
+    expectShown('README.md', 'hello', a.output().replace(/(b says hello\n)(a says hello\n)/, '$2$1'))
+    expect(b.output().match(/^. says hello$/gm)).toHaveLength(2)
+  })
 
   test('the README example compiles and runs from TypeScript', () => {
     writeFileSync(join(folder, 'example.ts'), readmeExample())

@@ -1,8 +1,9 @@
-// A member without options, which sends messages of every order and two sizes until it gets SIGUSR2.
+// An open member with defaults, which sends messages of every order and two sizes until it gets SIGUSR2.
 import { subscribe } from 'node:diagnostics_channel'
 import { setTimeout as delay } from 'node:timers/promises'
 import { join } from 'tutti'
 import { note, nowMs, record, watch } from './journal.mjs'
+import { OPEN } from './open.mjs'
 
 const PAUSE_MS = 200
 const ORDERS = ['fifo', 'causal', 'total']
@@ -18,7 +19,7 @@ process.on('SIGUSR2', () => {
 })
 subscribe('tutti:waiting', ({ waiting: { call, reason, remedy } }) => note(`waiting ${call} ${reason}: ${remedy}`))
 
-const group = await join('hall')
+const group = await join('hall', OPEN)
 watch(group)
 group.on('message', message => {
   const [sender, sinceMs] = message.text().split(' ')

@@ -8,7 +8,7 @@ const write = (event, fields) => console.log(JSON.stringify({ event, ...fields }
 
 async function work(name) {
   createServer((_, response) => response.end()).listen(8080)
-  const group = await join('lab', { name, secret: process.env.TUTTI_SECRET })
+  const group = await join('lab', { name, secret: process.env.TUTTI_SECRET ?? false })
   group.on('view', ({ lineage, id, members }) => write('view', { lineage, id, members }))
   group.on('message', message => write('message', { data: `${message.text()} at ${name}` }))
   group.on('error', error => {

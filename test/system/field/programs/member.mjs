@@ -11,7 +11,7 @@ const write = (event, fields) => console.log(JSON.stringify({ event, ...fields }
 const showLeader = leader => write('leader', { name: leader?.name ?? null })
 const show = ({ lineage, id, members }) => write('view', { lineage, id, members })
 
-const group = await join('lab', { name, secret: process.env.TUTTI_SECRET, ...options })
+const group = await join('lab', { name, secret: process.env.TUTTI_SECRET ?? false, ...options })
 show(group.view)
 showLeader(group.leader)
 group.on('view', show)

@@ -5,7 +5,7 @@ import { join } from 'tutti'
 const group = await join('lab', {
   name: 'x',
   peers: ['10.77.0.1:7475', '10.77.0.2:7475'],
-  secret: process.env.TUTTI_SECRET,
+  secret: process.env.TUTTI_SECRET ?? false,
 })
 spawn('sleep', ['60'], { detached: true, stdio: 'ignore' }).unref()
 process.stdout.write(`${JSON.stringify({ event: 'view', members: group.view.members })}\n`, () => {

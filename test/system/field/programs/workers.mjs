@@ -5,7 +5,7 @@ import { join } from 'tutti'
 
 const ROUNDS = 3
 const SEND_MS = 5
-const group = await join('lab', { name: isMainThread ? 'main' : workerData, secret: process.env.TUTTI_SECRET })
+const group = await join('lab', { name: isMainThread ? 'main' : workerData, secret: process.env.TUTTI_SECRET ?? false })
 group.on('message', () => {})
 
 async function until(size) {
