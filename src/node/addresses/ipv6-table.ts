@@ -22,12 +22,15 @@ const IFA_F_DADFAILED = 0x08
 const IFA_F_DEPRECATED = 0x20
 const IFA_F_TENTATIVE = 0x40
 
+/** The tables of Linux write an address as 32 digits. */
+export const withColons = (digits: string): string => digits.replace(/.{4}(?!$)/g, '$&:')
+
 /** Unlike Node's list, the table includes the interfaces that have no carrier. */
 export function readIPv6Table(): IPv6Entry[] {
   const lines = attempt(() => readFileSync('/proc/net/if_inet6', 'utf8').match(/.+/g)) ?? []
   return lines.map(line => {
     const [digits, index, , , hexFlags, name] = line.split(/\s+/)
-    const address = digits.replace(/.{4}(?!$)/g, '$&:')
+    const address = withColons(digits)
     const flags = Number.parseInt(hexFlags, 16)
     const isTransient = (flags & (IFA_F_TEMPORARY | IFA_F_DEPRECATED)) !== 0
     return { address, name, index: Number.parseInt(index, 16), state: stateFrom(flags), isTransient }

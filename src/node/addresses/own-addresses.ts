@@ -3,7 +3,7 @@ import { canonical, hostOf, interfaceAddresses, isLoopback } from './interfaces.
 import { readIPv6Table } from './ipv6-table.js'
 
 /** A listing takes about 0.1 ms, which is too long for each datagram. */
-const LISTING_MS = 10
+export const LISTING_MS = 10
 /** The members of a host leave a lost address within seconds, and until then their datagrams may come from it. */
 const FORMER_MS = 10_000
 
@@ -25,11 +25,16 @@ export class OwnAddresses {
     return this.#current.has(hostOf(address)) || address === '::1'
   }
 
+  /** Whether the host has lately lost the address, or the carrier of its link. */
+  hasLost(address: string): boolean {
+    return this.#lostAtMs.has(hostOf(address))
+  }
+
   /** Whether the address is not this host's and has not been lately. It lists the addresses again, so it is slow. */
   isForeign(address: string): boolean {
     this.#list()
     const host = hostOf(canonical(address))
-    return !isLoopback(host) && !this.#current.has(host) && !this.#lostAtMs.has(host)
+    return !isLoopback(host) && !this.#current.has(host) && !this.hasLost(host)
   }
 
   #list(): void {

@@ -89,6 +89,7 @@ export class HostGuard {
     const tag = groupTagOf(datagram, 0)
     if (tag !== this.#groupTag && tag !== this.#byzantineTag) return false
     const { address } = from
+    if (this.#own.hasLost(address)) return false
     if (this.#mayReport(address) && !this.#isOfObserver(datagram, from)) {
       const how = isSealed(datagram, 0) ? ', with a secret' : ''
       this.#report(address, `the group ${this.#options.group} is also used on ${address}${how}`)

@@ -22,6 +22,7 @@ import { Memberships } from '../sockets/memberships.js'
 import { NativeReceiver } from '../sockets/native-receiver.js'
 import { loadNative } from '../sockets/native-socket.js'
 import { ProbeSockets } from '../sockets/probe-sockets.js'
+import { SenderMembership } from '../sockets/sender-membership.js'
 import { explain } from '../sockets/socket-errors.js'
 import {
   CAN_SIZE_BUFFERS,
@@ -76,8 +77,6 @@ export async function openUdpNetwork(
     const to = scoped(group, at)
     await checkRoute(at, to, options.port, local)
     const ttl = guard ? 0 : (options.ttl ?? 1)
-    // Linux sends a multicast with a TTL of 0 out, unless the host is in the group. So the socket that sends joins it.
-    if (guard && !at.loopback) sending.promised.addMembership(group, multicastInterface(at))
     sending.promised.setMulticastInterface(multicastInterface(at)).setMulticastTTL(ttl).setMulticastLoopback(true)
     if (at.family === 6) sending.native?.setMulticastHops(ttl)
     if (options.isObserver) return new UdpNetwork(options, at, local, sending, undefined)
@@ -141,6 +140,7 @@ export class UdpNetwork implements NetworkPort {
   readonly #probes: ProbeSockets
   readonly #warn: UdpNetworkOptions['warn']
   readonly #guard: HostGuard | undefined
+  readonly #senderMembership: SenderMembership | undefined
   readonly #refusals: Notices | undefined
   readonly #onRefusal: UdpNetworkOptions['onRefusal']
   readonly #stopKnocking: (() => void) | undefined
@@ -225,8 +225,10 @@ export class UdpNetwork implements NetworkPort {
     this.#memberTargets = this.#targets
     if (receiving && !this.#ownFiltered)
       this.#route = new DataRoute(sending.promised.socket, at, this.#targets, guard !== undefined)
-    if (guard && receiving && !at.loopback && ttl > 0)
-      this.#stopKnocking = startKnocking(guard, at, this.#targets[0], ttl)
+    if (guard && receiving && !at.loopback) {
+      this.#senderMembership = new SenderMembership(sending.promised.socket, receiving.promised.socket, group!, at)
+      if (ttl > 0) this.#stopKnocking = startKnocking(guard, at, this.#targets[0], ttl)
+    }
     const goal = options.isObserver ? 'survey' : options.findsEveryMember ? 'every' : 'any'
     this.#search = options.peers && new PeerSearch(this.endpoint, options.port, goal)
     this.setPeers(options.peers ?? [])
@@ -274,6 +276,7 @@ export class UdpNetwork implements NetworkPort {
     }
     const targets = isData ? this.#memberTargets : this.#targets
     if (this.#search === undefined) {
+      if (this.#senderMembership?.pollLoss()) this.isBroken = true
       const sent = this.#sender.sent
       const routed = this.#route?.prepare(isData, this.#dgramReceivers.at(-1)?.backlogMs ?? 0)
       this.#sender.sendToAll(bytes, offset, length, packetBytes, this.#permitted(routed ?? targets))
@@ -463,8 +466,6 @@ export class UdpNetwork implements NetworkPort {
 
   #onError(error: NodeJS.ErrnoException): void {
     if (BROKEN.has(error.code ?? '')) this.isBroken = true
-    // Linux forgets the memberships of a device that loses IPv6 for a moment, and a missing route is the only sign.
-    if (this.#guard && this.at.family === 6 && error.code === 'ENETUNREACH') this.isBroken = true
     this.#failures.add(error)
   }
 

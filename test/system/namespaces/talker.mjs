@@ -12,7 +12,6 @@ const group = await enter().catch(error => {
 })
 const heard = new Set()
 const show = ({ members }) => console.log('view of', members.length)
-show(group.view)
 group.on('view', show)
 group.on('error', error => console.log('error', error.code))
 group.on('message', ({ from }) => {
@@ -24,6 +23,7 @@ process.on('SIGUSR2', () => {
   console.log('dropped', group.stats().dropped.host ?? 0)
 })
 process.once('SIGTERM', () => group.leave().then(() => process.exit()))
+show(group.view)
 
 setInterval(() => {
   // Sends fail while the member is excluded, which some tests bring about.
