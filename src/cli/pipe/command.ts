@@ -43,7 +43,8 @@ export function pipeCommand(): Command {
       `
 Examples:
   echo '{"op":"send","data":"hello","id":"1"}' | tutti pipe orders --name alice
-  tutti pipe orders --client --map orders --peers 10.0.0.1,10.0.0.2,10.0.0.3
+  tutti pipe orders --client --map orders --peers 10.0.0.1,10.0.0.2,10.0.0.3 \\
+    --secret-file secret
 
 ${wrapped(`Commands: ${[...OPS].join(', ')}.`).join('\n')}
 The member also leaves at the end of its standard input, unless --stay is given.

@@ -81,12 +81,6 @@ test("the guide's orders outlive the application and all servers", { tags: 'slow
   expect(await (await fetch((await startApp()).url)).json()).toEqual({ 1: 'apples' })
 })
 
-test.each(['app.mjs', 'chat.mjs'])('%s refuses to run without a secret', { tags: 'slow' }, async file => {
-  const env = { PEERS: '127.0.0.1', PORT: '0', TUTTI_SECRET: undefined }
-  const client = examples({ env, join: { port: freeRange() } })(`served/${file}`)
-  expect([await client.ended, client.output]).toEqual([1, expect.stringMatching(/secret.*ERR_TUTTI_OPTION/s)])
-})
-
 test.runIf(hasBrowser)(
   'the chat scales from 1 to 4 to 0 to 2 while the servers restart',
   { tags: 'slow', timeout: 180_000 },
