@@ -32,7 +32,7 @@ describe('four processes', { timeout: 120_000 }, () => {
     it.each(LOSS_PERCENTS)('%i percent loss', async lossPercent => {
       const hosts = Lan.lossy(MEMBERS, lossPercent)
       onTestFinished(() => hosts.remove())
-      const members = start(() => [], hosts)
+      const members = start(() => ['--no-secret'], hosts)
       await allDeliverAll(members)
       if (lossPercent > 0) {
         const { packets, bytes } = hosts.dropped
@@ -48,7 +48,7 @@ describe('four processes', { timeout: 120_000 }, () => {
       const hosts = Lan.of(MEMBERS)
       onTestFinished(() => hosts.remove())
       for (const host of hosts.hosts) hosts.shape(host, SLOW_LINK)
-      const members = start(() => [], hosts)
+      const members = start(() => ['--no-secret'], hosts)
       await allDeliverAll(members, member => member.sendFor(OVERLOAD_SECONDS, PADDING))
       for (const member of members) {
         const sinceFull = member.events.slice(member.events.findIndex(({ members }) => members?.length === MEMBERS) + 1)
