@@ -21,6 +21,7 @@ const NO_LOG = refused('the option `log`', 'ERR_TUTTI_OPTION')
 /** Whether the majority has all that anybody confirms while `separate` keeps c away from it. */
 async function confirmsOnOneSide(site: Site, separate: 'partition' | 'reject'): Promise<boolean> {
   await site.open()
+  await site.until(site.confirm('c', 'before'))
   const stop = site.keepSending('abc')
   await site.run(2_000)
   site[separate](site.on('c'))

@@ -144,6 +144,7 @@ describe('the older process', () => {
 
 describe('two hosts that have both committed alone', () => {
   test.each<JoinOptions>([{}, { servers: 2 }])('do not merge, if the older one has %j', async options => {
+    allowWarnings('ERR_TUTTI_LINEAGE')
     const world = defaults()
     world.partition(['b'])
     for (const name of options.servers ? 'ax' : 'a') await world.add(name, options)
@@ -231,11 +232,8 @@ describe('on one host', () => {
       await world.until(maps.a.set('pears', 7))
     })
     await world.until(maps.a.set('plums', 1))
-    await world.run(12_000)
-    world.cut('b', 'a')
-    await world.until(new Promise(resolve => world.groups.b.once('excluded', resolve)))
+    await world.runUntil(() => world.logs.b.includes('excluded'))
     world.pause('a', 8_000)
-    world.heal()
     await world.add('c')
     const writing = maps.b.set('figs', 2)
     expect(await isPending(world, writing)).toBe(true)
