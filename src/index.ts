@@ -212,11 +212,13 @@ export { type ErrorCode, TuttiError } from './base/errors.js'
 export type {
   CipherPort,
   ClockPort,
+  HostPort,
   MemoryPort,
   NetworkHandler,
   NetworkPort,
   Ports,
   RandomPort,
+  Resident,
   SignaturePort,
 } from './base/ports.js'
 export { Slab, SlabPool } from './base/slab.js'

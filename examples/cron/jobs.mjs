@@ -8,7 +8,7 @@ import { join } from 'tutti'
 import { runCoordinator } from 'tutti/run-once'
 
 const group = await join('jobs', {
-  servers: 3, // the number of members that vote; a majority of them must run
+  servers: 3, // the number of members that vote; all must start, and then a majority is enough
   secret: process.env.TUTTI_SECRET, // without a secret, the group stays on this machine
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
   exitOnFailure: true,

@@ -6,7 +6,7 @@ import { leader } from 'tutti/leader'
 
 const group = await join('mail', {
   name: process.argv[2],
-  servers: 3, // the number of members that vote; a majority of them must run
+  servers: 3, // the number of members that vote; all must start, and then a majority is enough
   leaveOn: ['SIGINT', 'SIGTERM'],
   exitOnFailure: true,
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),

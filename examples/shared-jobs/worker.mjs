@@ -7,7 +7,7 @@ import { shards } from 'tutti/shards'
 
 const group = await join('jobs', {
   name: process.argv[2],
-  servers: 3, // the number of members that vote; a majority of them must run
+  servers: 3, // the number of members that vote; all must start, and then a majority is enough
   meta: { pid: process.pid },
   leaveOn: ['SIGINT', 'SIGTERM'],
   exitOnFailure: true,

@@ -11,7 +11,7 @@ for (let seed = 1; seed <= 10; seed++) {
     const sim = new Simulation({ seed, loss: 0.05 })
     t.after(() => sim.close())
     const counters = ['a', 'b', 'c']
-    const groups = await Promise.all(counters.map(name => sim.join('cinema', { name, expect: 3 })))
+    const groups = await Promise.all(counters.map(name => sim.join('cinema', { name, servers: 3 })))
     const offices = await sim.until(Promise.all(groups.map(group => BoxOffice.open(group))))
 
     sim.at(sim.nowMs + 20, () => sim.partition(['a'], ['b', 'c']))

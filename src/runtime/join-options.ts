@@ -99,9 +99,9 @@ export interface JoinOptions {
   /** Whether this member's messages are safe by default. Default false. */
   safe?: boolean | undefined
   /**
-   * How many voters the deployment has, witnesses included: 1 to 64. The group then needs a majority of them, and
-   * recovers from outages by itself. It implies `expect` and `quorumMin` of a majority. The highest value among the
-   * current members applies. Default: the group's value.
+   * How many voters the deployment has, witnesses included: 1 to 64. The group begins with all of them, then needs a
+   * majority, and recovers from outages by itself. Maps, locks and safe messages on several hosts need this option. The
+   * highest value among the current members applies. Default: the group's value.
    */
   servers?: number | undefined
   /**
@@ -116,8 +116,8 @@ export interface JoinOptions {
   expect?: number | undefined
   /**
    * A view with fewer voters has no leader, grants no lock and confirms no write to a replicated state. Set it to a
-   * majority of all servers and witnesses. The highest value among the current members applies. Default: the group's
-   * value, which is 1 at first.
+   * majority of all servers and witnesses. Passing it accepts that any quorum begins a group, which can lose
+   * committed writes. The highest value among the current members applies. Default: the group's value, at first 1.
    */
   quorumMin?: number | undefined
   /**

@@ -260,7 +260,7 @@ describe.runIf(libc)('no descriptor outlives a member in a worker thread', { tag
     import(${JSON.stringify(new URL('../../dist/src/index.js', import.meta.url).href)}).then(async ({ join }) => {
       const options = { interface: '127.0.0.1', port: ${port}, expect: 2 }
       const [a, b] = await Promise.all([join('worker', options), join('worker', options)])
-      // Node.js 20 can abort if a worker is terminated while dgram reads, so that one is held outside of a read.
+      // Node.js can abort if a worker is terminated while dgram reads, so that one is held outside of a read.
       b.once('message', () => setImmediate(() => {
         parentPort.postMessage(b.stats().readPath)
         while (${isBusy});

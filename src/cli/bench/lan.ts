@@ -64,11 +64,7 @@ async function measure(flags: LanFlags): Promise<void> {
   await warnIfBusy()
   const result = await runLan({
     load: { members, senders, size, rate, order, warmUp, seconds },
-    member: {
-      ...joinOptionsOf(flags),
-      log: log === undefined ? undefined : { dir: log },
-      signal: interruption(),
-    },
+    member: { ...joinOptionsOf(flags), log: log === undefined ? undefined : { dir: log }, signal: interruption() },
     onNotice,
     onSecond: (elapsed, figures) => onNotice(lineOf(elapsed, figures)),
   })

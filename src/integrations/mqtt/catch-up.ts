@@ -87,8 +87,8 @@ export class SessionCatchUp {
   }
 
   /**
-   * A broker that returns queues a message again for the clients that have acknowledged it meanwhile. aedes does not
-   * send the duplicate now, but would do so at their next CONNECT.
+   * After an exclusion, a broker repeats its queued messages, also for clients that have acknowledged them meanwhile.
+   * aedes does not send the duplicate now, but would do so at their next CONNECT.
    */
   #dropIfSentAhead({ brokerId, brokerCounter = 0 }: PacketId): void {
     const last = this.#sentAhead.get(brokerId)

@@ -5,7 +5,7 @@ import { ValueReader } from '../../msgpack/reader.js'
 
 /** The limit of `unpack`, which counts the innermost value as a level. */
 const DEPTH_MAX = 1_000
-/** The decoder refuses the key `__proto__`, so keys of this form travel with one more leading NUL. */
+/** `unpack` refuses the key `__proto__`, so keys of this form travel with one more leading NUL. */
 const isEscaped = (key: string): boolean => key.length >= 9 && /^\0*__proto__$/.test(key)
 
 /** Shared, because each encoder allocates a buffer of its own. */
@@ -34,7 +34,6 @@ export function decodeValues(bytes: Uint8Array): unknown[] {
   return values
 }
 
-/** The decoder returns binary data in the class of its input. */
 const bufferOf = (bytes: Uint8Array): Buffer =>
   Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 
