@@ -102,13 +102,18 @@ export function sizeOf({ votersMax, servers }: ClusterOptions, random: SeededRan
   return votersMax === undefined ? (servers ?? random.pick(sizes)) : votersMax + 1 + random.below(4)
 }
 
+/** Whether the servers that a new lineage waits for are all processes that can vote, so that no merge can lose data. */
+export const hasAllFounders = ({ servers, votersMax, release }: ClusterOptions, hasLogs: boolean): boolean =>
+  servers !== undefined && !hasLogs && votersMax === undefined && release === undefined
+
 /** Combines the options of the cluster with an application's own. */
 export function joinOptionsOf(cluster: DeployedOptions, own: JoinOptions): JoinOptions {
   const { logs, votersMax, servers, confirm, failureTimeoutMs = own.failureTimeoutMs } = cluster
   const peers = cluster.peers ? [PEERS_NAME] : undefined
   const options = { ...(logs && { log: { dir: 'log' } }), peers, votersMax, servers, ...own, failureTimeoutMs }
   // Each process has a host of its own, so a group without a size must accept the risk.
-  if (options.servers === undefined) return { ...options, quorumMin: options.quorumMin ?? 1 }
+  if (options.servers === undefined)
+    return { ...options, quorumMin: options.quorumMin ?? (own.byzantine ? undefined : 1) }
   // `servers` implies `expect` and `quorumMin`.
   return { ...options, ...(options.log && { confirm }), expect: undefined, quorumMin: undefined }
 }

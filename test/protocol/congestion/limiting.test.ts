@@ -41,7 +41,9 @@ describe.each([undefined, 3])('among ten members with votersMax %s', votersMax =
         loss: 0.1,
         processors: { cores: 2, turnMs: [0.3, 1, 2][seed % 3], kilobyteMs: 0.1 },
       })
-      const groups = await Promise.all([...'abcdefghij'].map(name => sim.join('g', { name, expect: 10, votersMax })))
+      const groups = await Promise.all(
+        [...'abcdefghij'].map(name => sim.join('g', { name, expect: 10, quorumMin: 1, votersMax })),
+      )
       for (const group of groups) group.on('message', () => {}).on('waiting', () => {})
       await sim.runUntil(() =>
         groups.every(({ view }) => view.members.filter(({ voter }) => voter).length === (votersMax ?? 10)),
@@ -66,7 +68,9 @@ describe.each([undefined, 3])('among ten members with votersMax %s', votersMax =
     async queueKiB => {
       const links = { bytesPerMs: 12_500, queueBytes: 1_024 * queueKiB }
       const sim = new Simulation({ seed: 1, links, latencyMs: [0.1, 0.1], receiveBufferBytes: 8 << 20 })
-      const groups = await Promise.all([...'abcdefghij'].map(name => sim.join('g', { name, expect: 10, votersMax })))
+      const groups = await Promise.all(
+        [...'abcdefghij'].map(name => sim.join('g', { name, expect: 10, quorumMin: 1, votersMax })),
+      )
       await sim.run(1_000)
       const { id, members } = groups[0].view
       const [sender, victim] = [1, 5].map(rank => groups.find(({ self }) => self.name === members[rank].name)!)

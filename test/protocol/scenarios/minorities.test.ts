@@ -232,7 +232,7 @@ describe('of two servers', () => {
   })
 
   test.each([0, 3_000])('the junior confirms after a senior on its own host has hung for %i ms, and died', async ms => {
-    const world = await servers('ab', { isOneHost: true })
+    const world = await servers('ab', { isOneHost: true, quorumMin: 2 })
     world.pause('a', ms)
     await world.run(ms)
     await world.keepOnly('b')

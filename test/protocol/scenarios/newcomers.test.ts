@@ -113,7 +113,7 @@ describe('an excluded member with state meets a group of two newcomers', { tags:
   test.each([
     ['keeps its state if they have sent nothing', {}, [], ['order']],
     ['takes their state if they have sent a message', {}, ['hello'], ['hello']],
-    ['takes their state if it could only found a provisional lineage', { servers: 3 }, [], []],
+    ['takes their state if it could only found a provisional lineage', { servers: 3, quorumMin: 2 }, [], []],
   ])('it %s', async (_, options, sent, texts) => {
     const site = await ledger(options)
     await replaceGroup(site)

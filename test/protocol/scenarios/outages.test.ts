@@ -196,7 +196,8 @@ describe('if the dead voters may have gone on', () => {
   test.each<[JoinOptions, number]>([
     [{}, 5],
     [{ quorumMin: 2 }, 2],
-    [{ servers: 5 }, 3],
+    [{ servers: 5, quorumMin: 3 }, 3],
+    [{ servers: 5 }, 5],
   ])(
     'the survivor of five with %j continues once %i processes are there, and says so',
     { tags: 'slow' },

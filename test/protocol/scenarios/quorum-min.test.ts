@@ -96,7 +96,7 @@ test.each([{}, { log: { dir: 'log' } }])(
 )
 
 test('a logged group keeps it through a full shutdown', { tags: 'slow' }, async () => {
-  const world = new World({}, { log: { dir: 'log' } })
+  const world = new World({}, { log: { dir: 'log' }, quorumMin: undefined })
   for (const name of 'ab') await world.add(name, { quorumMin: 2 })
   for (const name of 'ab') world.crash(name)
   for (const name of 'ab') await world.add(name)

@@ -135,7 +135,7 @@ describe('during that delay', () => {
     ['a', 'loses its host', 'with'],
     ['b', 'leaves', 'with'],
   ] as const)('writes soon resume if %s %s, %s logs', { tags: 'slow' }, async (name, failure, logs) => {
-    const shop = await Shop.open(logs === 'with' ? LOGS : {})
+    const shop = await Shop.open(logs === 'with' ? LOGS : { quorumMin: 2 })
     const map = await shop.map('c')
     await shop.delay('c')
     await failures[failure](shop, name)
@@ -155,7 +155,7 @@ describe('during that delay', () => {
   })
 
   test.each([
-    ['one', 'a', {}],
+    ['one', 'a', { quorumMin: 2 }],
     ['one, with `expect`', 'a', { servers: undefined, expect: 2, quorumMin: 1 }],
     ['both', 'ab', {}],
   ])('a server brings the last copy to restarted servers: %s', { tags: 'slow' }, async (_, names, options) => {

@@ -64,6 +64,8 @@ async function run(code: string, path = ''): Promise<string[]> {
   const size = Number(/(?:expect|servers): (\d+)/.exec(code)?.[1] ?? 2)
   const runs = Array.from({ length: size }, async (_, i) => {
     const name = 'abcdefghij'[i]
+    // The reader runs a snippet in several terminals of one machine.
+    if (i > 0) sim.shareAddress(name, 'a')
     const join = async (groupName: string, options?: tutti.JoinOptions) => {
       const group = await sim.join(groupName, { ...options, name })
       groups.push(group.on('error', error => errors.push(error)))

@@ -73,7 +73,7 @@ export const contractMutants = [
   {
     name: 'contract: a stranded server joins an earlier minority',
     file: 'src/protocol/membership/choice.ts',
-    find: 'leadOverMinority(s) || ',
+    find: 'leadOverMinority(s) ||',
     replace: '',
     tests: ['test/protocol/scenarios/minorities.test.ts'],
   },

@@ -323,9 +323,9 @@ test.each([0, 100, 200, 300, 400, 500])(
     await sim.run(7_000 + phaseMs)
     for (const name of 'abc') sim.crash(name)
     sim.heal()
-    const restarted = await sim.until(Promise.all(['a', 'b'].map(serve)))
+    const restarted = await sim.until(Promise.all(['a', 'b', 'c'].map(serve)))
     await sim.run(2_000)
-    expect([...restarted.map(({ map }) => map.get('tea')), own.get('tea')]).toEqual([3, 3, 3])
+    expect([...restarted.map(({ map }) => map.get('tea')), own.get('tea')]).toEqual([3, 3, 3, 3])
   },
 )
 

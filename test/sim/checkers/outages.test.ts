@@ -16,6 +16,8 @@ type Step = readonly [process: string, ...OutageObservation[]] | number
 
 const LOGS: OutageScope = { servers: 3, size: 'servers', hasLogs: true }
 const MEMORY: OutageScope = { ...LOGS, hasLogs: false }
+const FOUNDERS: OutageScope = { ...MEMORY, hasAllFounders: true }
+const ANY_MAJORITY: OutageScope = { ...MEMORY, size: 'quorumMin' }
 const UNSIZED: OutageScope = { ...MEMORY, size: 'none' }
 
 function historyOf(scope: OutageScope, steps: readonly Step[]): OutageHistory {
@@ -146,9 +148,18 @@ describe('the oracle', () => {
     ['majorities of both sides of a change', 'continue', LOGS, [...changing, ...cut('a1')]],
     ['a majority of only its new side', 'open', LOGS, [...changing, ...cut('a1', 'c1')]],
     ['a living quorum without logs', 'continue', MEMORY, cut('a1')],
-    ['two rebooted hosts', 'continue', MEMORY, [...kill('a1', 'b1'), start('a2')]],
+    ['two rebooted hosts', 'continue', FOUNDERS, [...kill('a1', 'b1'), start('a2'), start('b2')]],
+    ['the same with one process', 'open', FOUNDERS, [...kill('a1', 'b1'), start('a2')]],
+    ['the same with `quorumMin`', 'continue', ANY_MAJORITY, [...kill('a1', 'b1'), start('a2')]],
     ['a rebooted host and a silent one', 'open', MEMORY, [...kill('a1'), ...cut('b1'), start('a2')]],
-    ['only new processes', 'continue', MEMORY, [...cut('a1', 'b1', 'c1'), start('d1'), start('e1')]],
+    ['a majority of new processes', 'wait', FOUNDERS, [...cut('a1', 'b1', 'c1'), start('d1'), start('e1')]],
+    ['that majority with `quorumMin`', 'continue', ANY_MAJORITY, [...cut('a1', 'b1', 'c1'), start('d1'), start('e1')]],
+    [
+      'only new processes',
+      'continue',
+      FOUNDERS,
+      [...cut('a1', 'b1', 'c1'), ...['d1', 'e1', 'f1'].map(each => start(each))],
+    ],
     ['three of five killed at once', 'continue', FIVE, kill('a1', 'b1', 'c1')],
     ['the same behind a partition', 'open', FIVE, [network(false), ...kill('a1', 'b1', 'c1'), network(true)]],
     ['a survivor that has missed the last, smaller view', 'open', UNSIZED, leftBehind],
@@ -326,7 +337,7 @@ const BROKEN: [checker: string, what: string, OutageScope, Step[]][] = [
     MEMORY,
     recovers('a1 b1 c1').filter(step => typeof step === 'number' || step[0] !== 'j1'),
   ],
-  ['recovery', 'servers that wait for a dead process on a host that answers', MEMORY, besideLighter(kill)],
+  ['recovery', 'servers that wait for a dead process on a host that answers', ANY_MAJORITY, besideLighter(kill)],
   ['recovery', 'enough servers beside one that waits for a silent host', MEMORY, besideLighter(cut, start('d1'))],
   [
     'everyone-returns',
@@ -384,6 +395,8 @@ const BROKEN: [checker: string, what: string, OutageScope, Step[]][] = [
   ['no-lost-write', 'a second group beside a waiting holder on a healthy network', UNSIZED, besideWaiting([])],
   ['no-lost-write', 'a merge on a healthy network', MEMORY, replaced([])],
   ['no-lost-write', 'a merge without the event discarded', MEMORY, replaced([network(false)], 'b2 c2', [])],
+  ['no-lost-write', 'a reported loss in a group with all founders', FOUNDERS, replaced([['b2', POSSIBLE_LOSS]])],
+  ['no-lost-write', 'a loss behind a partition in such a group', FOUNDERS, replaced([network(false)])],
   ['no-lost-write', 'a possible loss reported by a holder', MEMORY, replaced([['a1', POSSIBLE_LOSS]])],
   [
     'no-lost-write',

@@ -207,8 +207,8 @@ export class QuorumLoss {
   }
 
   /**
-   * Witnesses take a joiner with the name of a missing voter as proof of its death. They have no application that could
-   * call `reform`.
+   * Witnesses continue under weaker conditions. They have no application that could call `reform`, and without them the
+   * first server to restart would found a group anyway.
    */
   get #areOnlyWitnessesLeft(): boolean {
     const { view, voters, detector } = this.#context
@@ -234,6 +234,7 @@ export class QuorumLoss {
 
   #areEnough(nowMs: number): boolean {
     const { view, self, streams, detector } = this.#context
+    if (this.#areOnlyWitnessesLeft && this.#counted.outsiders(nowMs).length > 0) return true
     // A second group is running already, and each write that it confirms while this one waits is lost in the merge.
     if (view.quorumMin === 1 && this.#seen.has('lighter group', nowMs)) return true
     // No member watches all followers, so the census counts them by their beacons.

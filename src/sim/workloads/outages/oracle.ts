@@ -65,19 +65,26 @@ function ruleWithLogs(history: OutageHistory, voters: Processes, healthy: Proces
 
 function ruleWithoutLogs(history: OutageHistory, voters: Processes): Ruling {
   const views = voters.flatMap(({ process }) => history.viewAt(process) ?? [])
-  if (views.length === 0) return ruling('continue', 'all servers begin anew')
   const lineages = new Set(views.map(({ lineage }) => lineage))
   const related = history.all('view').filter(({ lineage }) => lineages.has(lineage))
+  const { size, servers, hasAllFounders } = history.scope
+  const lacksFounders = size === 'servers' && voters.length < servers
+  if (lacksFounders && hasAllFounders && related.every(view => sizeOf(view) < servers))
+    return ruling('wait', 'a new lineage needs all servers')
+  if (views.length === 0)
+    return lacksFounders ? ruling('open', 'a server is missing') : ruling('continue', 'all servers begin anew')
   const newestOf = (all: readonly OutageRecord<'view'>[]): OutageRecord<'view'>[] =>
     [...lineages].map(lineage => all.filter(view => view.lineage === lineage).reduce(later))
   const newest = newestOf(related)
   const holds = (view: OutageRecord<'view'>) => holdsMap(history, view)
-  if (newest.some(view => hasLivingQuorum(history, view) && holds(view))) {
+  const mayGoOn = (view: OutageRecord<'view'>) => !lacksFounders || hasWritten(history, view)
+  if (newest.some(view => hasLivingQuorum(history, view) && holds(view) && mayGoOn(view))) {
     // Rule 10: a member without a quorum does not move to a lighter lineage.
     return count(voters, ({ process }) => !awaitsSilentHost(history, process)) >= history.quorumMin
       ? ruling('continue', 'a quorum of the last view lives')
       : ruling('open', 'the servers that it lacks wait for a silent host')
   }
+  if (lacksFounders) return ruling('open', 'a new lineage may need all servers')
 
   const missing = [...views, ...newest]
     .flatMap(view => votersOf(history, view))
@@ -88,8 +95,7 @@ function ruleWithoutLogs(history: OutageHistory, voters: Processes): Ruling {
     return ruling('open', 'the host of a former holder of the map is silent')
   // The newest survivor counts by its own view. It cannot know the views that the dead have installed without it.
   const known = newestOf(views)
-  const needed =
-    history.quorumMin > 1 ? history.quorumMin : Math.max(...known.map(view => view.voters.length + view.others.length))
+  const needed = history.quorumMin > 1 ? history.quorumMin : Math.max(...known.map(sizeOf))
   if (voters.length >= needed) return ruling('continue', 'the missing voters are dead, and enough processes are there')
   return newest.some(view => holds(view) && diedTogether(history, view))
     ? ruling('continue', 'the missing voters certainly died in the last view')
@@ -110,6 +116,12 @@ function isQuorum<T>(voters: readonly T[], isThere: (voter: T) => boolean): bool
   const twice = 2 * count(voters, isThere)
   return twice > voters.length || (twice === voters.length && isThere(voters[0]))
 }
+
+const sizeOf = ({ voters, others }: OutageRecord<'view'>): number => voters.length + others.length
+
+/** Whether the lineage of that view has confirmed a write, and so is established. */
+const hasWritten = (history: OutageHistory, { lineage }: OutageRecord<'view'>): boolean =>
+  history.confirmed('write').some(({ outcome }) => history.viewAt(outcome.process, outcome.atMs)?.lineage === lineage)
 
 const later = (a: OutageRecord<'view'>, b: OutageRecord<'view'>): OutageRecord<'view'> => (b.id > a.id ? b : a)
 

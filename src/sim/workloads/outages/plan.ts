@@ -1,5 +1,5 @@
 import type { LogOptions } from '../../../runtime/join-options.js'
-import type { ClusterOptions } from '../../cluster/options.js'
+import { type ClusterOptions, hasAllFounders } from '../../cluster/options.js'
 import type { SeededRandom } from '../../random.js'
 import type { OutageScope } from './history.js'
 
@@ -54,6 +54,9 @@ export function planOf(random: SeededRandom, options: ClusterOptions): OutagePla
     outages: random.pick([2, 3, 4]),
     failureTimeoutMs: hasLogs && size === 'servers' && random.chance(0.3) ? 2_500 : undefined,
   }
+  const stated = size === 'servers' && plan.extraPods === 0 ? servers : undefined
   const mayBeServed = plan.hasWitness && hasLogs && size === 'servers'
-  return mayBeServed && random.chance(0.5) ? { ...plan, isServed: true, hasClient: true } : plan
+  return mayBeServed && random.chance(0.5)
+    ? { ...plan, isServed: true, hasClient: true }
+    : { ...plan, hasAllFounders: hasAllFounders({ ...options, servers: stated }, hasLogs) }
 }

@@ -42,6 +42,8 @@ export interface StateScope {
   readonly hosts: number
   readonly hasLogs: boolean
   readonly quorumMin: number
+  /** See `hasAllFounders`. */
+  readonly hasAllFounders?: boolean
   readonly options?: { readonly expect?: number | undefined }
 }
 

@@ -1,6 +1,6 @@
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import { plannedHostOf } from '../../cluster/moves.js'
-import { type ClusterOptions, majorityOf, namesOf, sizeOf } from '../../cluster/options.js'
+import { type ClusterOptions, hasAllFounders, majorityOf, namesOf, sizeOf } from '../../cluster/options.js'
 import type { SeededRandom } from '../../random.js'
 import { STATES, type StateName, type StateScope } from './history.js'
 
@@ -50,6 +50,7 @@ export function planOf(random: SeededRandom, options: ClusterOptions): StatePlan
   return {
     hosts,
     hasLogs,
+    hasAllFounders: hasAllFounders(options, hasLogs),
     quorumMin: servers ? majorityOf(servers) : hasQuorumMin ? majority : 1,
     members,
     options: {

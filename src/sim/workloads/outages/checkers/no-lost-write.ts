@@ -1,4 +1,4 @@
-import type { OutageCall, OutageHistory, OutageRecord } from '../history.js'
+import { type OutageCall, type OutageHistory, type OutageRecord, votes } from '../history.js'
 import { awaitsSilentHost } from '../oracle.js'
 import { at, type OutageException, type OutageFinding } from './checker.js'
 
@@ -66,7 +66,10 @@ function excuseOf(history: OutageHistory, write: Confirmed, read: OutageRecord<'
     const last = history.all('copy', process).findLast(({ atMs }) => atMs > holders.get(process)!)
     return history.stopMs(process) === Infinity || last?.writes.includes(write.call) === false
   }
-  if (![...holders.keys()].some(hasOutlived)) return 'write lost with its last holder'
+  const outliving = [...holders.keys()].filter(hasOutlived)
+  if (outliving.length === 0) return 'write lost with its last holder'
+  const isServer = (process: string): boolean => history.all('start', process).some(votes)
+  if (history.scope.hasAllFounders && outliving.some(isServer)) return undefined
   if (wasPresumedLost(history, write, read, holders)) return 'write lost after a report of a possible loss'
   const rivals = rivalsOf(history, write, read, holders)
   if (wonBehindPartition(history, write, rivals, holders)) return 'write lost to a group that wrote behind a partition'
