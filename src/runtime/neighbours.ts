@@ -71,7 +71,8 @@ export class Neighbours {
   }
 
   /** Must be called after `OneHost.onView`. */
-  onView({ agreed, index = 0 }: ViewEvent): void {
+  onView(event: ViewEvent): void {
+    const { agreed, index = 0 } = event
     this.#view = agreed
     this.#updateEntry()
     const self = agreed.members[this.#context.rank]
@@ -87,7 +88,7 @@ export class Neighbours {
     this.#absent = []
   }
 
-  /** This member's group has a neighbour that has already waited. */
+  /** This member's group has a neighbour that has already waited, or an operator has ended the wait. */
   onVouched(): void {
     if (!this.areAwaited) return
     this.#standing = 'current'

@@ -55,7 +55,8 @@ export class OneHost {
   }
 
   /** Must be called after `MemberContext.install`. */
-  onView({ agreed, change }: ViewEvent): void {
+  onView(event: ViewEvent): void {
+    const { agreed, change } = event
     const { rank, self } = this.#context
     this.#view = agreed
     // The group has excluded this member since.

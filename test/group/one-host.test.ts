@@ -241,6 +241,18 @@ describe('on one host', () => {
     expect([...maps.b.keys()]).toEqual(['pears', 'plums', 'figs'])
   })
 
+  test('a re-formed group does not wait for the stopped processes that it has given up', async () => {
+    const world = defaults()
+    for (const name of 'bc') world.shareAddress(name, 'a')
+    for (const name of 'abc') await world.add(name)
+    const map = await mapAt(world, 'a')
+    await world.until(map.set('pears', 7))
+    for (const name of 'bc') world.pause(name, 15_000)
+    await world.run(3_000)
+    world.groups.a.reform()
+    expect(await isPending(world, map.set('plums', 1))).toBe(false)
+  })
+
   test('groups with different secrets do not wait for each other', async () => {
     allowWarnings('TUTTI_SECRET_MISMATCH')
     const world = await hosts('a', { secret: '5f0c8a1be4d7936250aa17c3e98b4d6f' })

@@ -91,7 +91,7 @@ test('members and the simulator run under fake timers', async () => {
     const count = async group => (await ReplicatedMap.open(group, 'map')).increment('key')
     const group = await join('runtime', { ...options, log: { dir } })
     const sim = new Simulation()
-    const simulated = await Promise.all(['a', 'b'].map(name => sim.join('runtime', { name })))
+    const simulated = await Promise.all(['a', 'b'].map(name => sim.join('runtime', { name, servers: 2 })))
     await sim.run(10_000)
     console.log(await count(group), await sim.until(count(simulated[0])))
     await group.leave()`

@@ -41,7 +41,7 @@ test.for([
   { tags: 'slow' },
   async ([order, copies]) => {
     const { sim, servers, clients } = await open([order, 'fifo', 'fifo'])
-    const observer = await sim.join('orders', { name: 'd', packetBytes: 512 })
+    const observer = await sim.join('orders', { name: 'd', packetBytes: 512, quorumMin: 1 })
     const changes = await sim.until(
       observer.replicate('socket.io main', { initial: () => 0, restore: () => 0, apply: count => count + 1 }),
     )

@@ -16,13 +16,13 @@ afterEach(killExamples)
 const runsOf = ({ output }: Example): number[] =>
   [...output.matchAll(/^report of (.+)$/gm)].map(([, time]) => Date.parse(time))
 
-test('one of two servers runs a fire, and both finish on a signal', async () => {
+test('one of three servers runs a fire, and all finish on a signal', async () => {
   const run = examples()
-  const servers = [run('cron/jobs.mjs'), run('cron/jobs.mjs')]
+  const servers = [1, 2, 3].map(() => run('cron/jobs.mjs'))
   const reports = () => servers.flatMap(({ output }) => output.match(/^report .*/gm) ?? [])
   await expect.poll(() => reports().length).toBeGreaterThanOrEqual(3)
   expectShown('docs/integrations/cron.md', 'reports', reports().slice(0, 3).join('\n'))
-  expect(await Promise.all(servers.map(server => server.kill('SIGTERM')))).toEqual([0, 0])
+  expect(await Promise.all(servers.map(server => server.kill('SIGTERM')))).toEqual([0, 0, 0])
   const runs = servers.flatMap(runsOf)
   expect(new Set(runs).size).toBe(runs.length)
 })

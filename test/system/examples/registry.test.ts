@@ -24,7 +24,7 @@ test('registry: a killed server goes from the list, and its session lives on', a
 
 test('registry: a session that is not used expires', async () => {
   const run = examples({ env: { PORT: '0', SESSION_MS: '1' }, join: { failureTimeoutMs: 10_000 } })
-  const [server] = [1, 2].map(() => run('registry/server.mjs'))
+  const [server] = [1, 2, 3].map(() => run('registry/server.mjs'))
   const url = `http://127.0.0.1:${(await server.shows(/on port (\d+)/))[1]}/sessions`
   const token = (await (await fetch(url, { method: 'POST', body: 'ann' })).text()).trim()
   await expect.poll(async () => (await fetch(`${url}/${token}`)).status).toBe(401)

@@ -33,15 +33,14 @@ test('the mailboxes are spread as workers leave, come and die', async () => {
   await Promise.all([spread(6), workers[0].shows('is gone: excluded')])
 })
 
-test('the guide shows the shards of two workers, and what a third takes over', async () => {
+test('the guide shows the shards of three workers, and what two of them take over', async () => {
   const port = freePort()
   const run = examples({ join: { port, failureTimeoutMs: 10_000 } })
   const start = (name: string) => run('shared-jobs/worker.mjs', name)
-  const workers = ['worker-1', 'worker-2'].map(start)
-  await expect.poll(() => workers.map(worker => mailboxesOf(worker).length)).toEqual([6, 6])
+  const workers = ['worker-1', 'worker-2', 'worker-3'].map(start)
+  await expect.poll(() => workers.map(worker => mailboxesOf(worker).length)).toEqual([4, 4, 4])
   const { stdout } = await runTutti(['state', 'jobs', '--interface', '127.0.0.1', '--port', `${port}`])
   expectShown('docs/guides/leader-and-lock.md', 'shards', stdout)
-  const third = start('worker-3')
-  await expect.poll(() => mailboxesOf(third)).toHaveLength(4)
-  await expect.poll(() => workers.map(worker => mailboxesOf(worker).length)).toEqual([4, 4])
+  await workers.pop()!.kill('SIGTERM')
+  await expect.poll(() => workers.map(worker => mailboxesOf(worker).length)).toEqual([6, 6])
 })

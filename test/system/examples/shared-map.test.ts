@@ -13,7 +13,7 @@ async function urlOf(server: Example): Promise<string> {
 }
 
 test('settings: each server has the changes of the others, also one that was killed and starts again', async () => {
-  const servers = [run('shared-map/settings.mjs'), run('shared-map/settings.mjs')]
+  const servers = [1, 2, 3].map(() => run('shared-map/settings.mjs'))
   const [first, second] = await Promise.all(servers.map(urlOf))
   const save = async () => (await fetch(`${first}/dark-mode`, { method: 'PUT', body: 'on' })).text()
   await expect.poll(save).toBe('saved at all servers\n')

@@ -146,10 +146,17 @@ export class Member extends PipeProcess {
   }
 }
 
-/** The members of a lab span hosts. They do so without a secret, unless the command or the environment has one. */
+/**
+ * The members of a lab span hosts. They do so without a secret, unless the command or the environment has one. Unless
+ * they state a size, they accept the risk of a group without one.
+ */
 function openFlags(words: readonly string[]): string[] {
   const hasSecret = words.some(word => word === '--secret-file' || word.startsWith('TUTTI_SECRET='))
-  return hasSecret || process.env.TUTTI_SECRET !== undefined ? [] : ['--no-secret']
+  const hasSize = words.some(word => ['--servers', '--quorum-min', '--client', '--members', '--key'].includes(word))
+  return [
+    ...(hasSecret || process.env.TUTTI_SECRET !== undefined ? [] : ['--no-secret']),
+    ...(hasSize ? [] : ['--quorum-min', '1']),
+  ]
 }
 
 const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`

@@ -74,9 +74,8 @@ describe.each([redis, nats])('$program', server => {
         members.set(name, member)
         return member
       }
-      await Promise.all(['a', 'b'].map(name => start(name).sees(2)))
-      const witness = start('c')
-      await witness.sees(3)
+      await Promise.all(['a', 'b', 'c'].map(name => start(name).sees(3)))
+      const witness = members.get(members.get('a')!.view[2])!
       for (const round of [1, 2]) {
         const before = witness.received.length
         for (const member of members.values())
@@ -101,17 +100,17 @@ describe.each([redis, nats])('$program', server => {
 
     test('has a message when the members have ended', async () => {
       const run = examples({ env: { [server.variable]: host.url } })
-      const [a, b] = ['a', 'b'].map(name => run(server.example, name))
-      const members = [new Member('a', a), new Member('b', b)]
-      await Promise.all(members.map(member => member.sees(2)))
+      const programs = ['a', 'b', 'c'].map(name => run(server.example, name))
+      const members = programs.map((program, i) => new Member('abc'[i], program))
+      await Promise.all(members.map(member => member.sees(3)))
       members[0].type(['3 apples'])
       // A member that left before the message would take the quorum with it.
       await expect.poll(() => members[1].received).toEqual(['3 apples'])
-      expect(await Promise.all(members.map(member => member.end()))).toEqual([0, 0])
+      expect(await Promise.all(members.map(member => member.end()))).toEqual([0, 0, 0])
       const client = await server.connect(host.url)
       expect((await client.read()).at(-1)).toBe('3 apples')
       await client.close()
-      expectShown('docs/integrations/export.md', 'order', b.output)
+      expectShown('docs/integrations/export.md', 'order', programs[1].output)
       if (server !== redis) return
       const args = `-u redis://${host.url} --no-raw XREVRANGE orders + - COUNT 1`.split(' ')
       expectShown('docs/integrations/export.md', 'entry', execFileSync('redis-cli', args, { encoding: 'utf8' }))

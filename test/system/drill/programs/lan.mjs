@@ -1,4 +1,4 @@
-// An open member with defaults, which sends messages of every order and two sizes until it gets SIGUSR2.
+// An open member of a group without a size, which sends messages of every order and two sizes until it gets SIGUSR2.
 import { subscribe } from 'node:diagnostics_channel'
 import { setTimeout as delay } from 'node:timers/promises'
 import { join } from 'tutti'
@@ -19,7 +19,7 @@ process.on('SIGUSR2', () => {
 })
 subscribe('tutti:waiting', ({ waiting: { call, reason, remedy } }) => note(`waiting ${call} ${reason}: ${remedy}`))
 
-const group = await join('hall', OPEN)
+const group = await join('hall', { ...OPEN, quorumMin: 1 })
 watch(group)
 group.on('message', message => {
   const [sender, sinceMs] = message.text().split(' ')
