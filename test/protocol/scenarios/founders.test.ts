@@ -9,9 +9,9 @@ import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 
 allowWarnings(...FAULT_WARNINGS, 'TUTTI_STATE_DISCARDED')
 
-type Store = 'map' | 'state'
+type Store = 'map' | 'state' | 'messages'
 
-/** Servers without logs, which keep a set of texts in a map or in their `state`. */
+/** Servers without logs, which keep a set of texts in a map, in their `state`, or only as they receive them. */
 class Servers extends World {
   /** By name: what the process has, once it has joined and opened its store. */
   readonly read: Record<string, () => string[]> = {}
@@ -175,6 +175,16 @@ test('once it has begun, the group restarts its servers one at a time, and works
     await world.boot(name)
   }
   expect(await world.outcome()).toEqual(Array(3).fill('first,without a,without b,without c'))
+})
+
+test('servers without any state continue as soon as all of them are back', async () => {
+  const world = await running('messages')
+  world.pause('b', 5_500)
+  await world.run(3_500)
+  for (const name of 'ac') world.crash(name)
+  await world.run(3_000)
+  await world.boot('ac')
+  expect(await world.write('b', 'second')).toBe(true)
 })
 
 describe('a first start with two of three servers', () => {

@@ -32,7 +32,7 @@ test('troubleshooting: it also prints the reason for which a program waits', asy
   const others = [1, 2].map(() => run('shared-map/settings.mjs'))
   await first.shows(/\[settings\] members: [^,]+, [^,]+, [^,]+ \(/)
   await Promise.all([first, ...others].map(server => server.shows('on port')))
-  await second.kill()
+  await Promise.all(others.map(server => server.kill()))
   await first.shows(/\[settings\] members: [^,]+ \(.*\n$/)
 })
 
