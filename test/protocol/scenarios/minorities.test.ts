@@ -249,3 +249,16 @@ describe('of two servers', () => {
     expect(await world.send('b')).toBe('waits')
   })
 })
+
+test('a member that a firewall misleads during a merge does not end its lineage alone', async () => {
+  const world = new Servers({}, { quorumMin: 1 })
+  const reconnect = world.partition([...'abc'])
+  for (const name of 'abcdefg') await world.add(name)
+  reconnect()
+  await world.runUntil(() => world.trace.some(line => line.event === 'promised' && line.t >= 7_000))
+  const accept = world.reject(['a'])
+  await world.run(3_000)
+  accept()
+  await world.untilOne(...'abcdefg')
+  expect(world.check()).toEqual([])
+})
