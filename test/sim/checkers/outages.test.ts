@@ -480,6 +480,14 @@ test.for(EXCEPTIONS)('the exception "%s" applies', exception => {
   expect(Object.keys(exceptions).filter(name => exceptions[name] > 0)).toEqual([`excused: ${exception}`])
 })
 
+test.for<[HostRole, string[]]>([
+  ['server', []],
+  ['client', ['no-lost-write']],
+])('a loss behind a partition in a group with all founders and one more %s', ([role, expected]) => {
+  const { violations } = check(FOUNDERS, replaced([start('d1', { role }), network(false)]))
+  expect(violations.map(({ checker }) => checker)).toEqual(expected)
+})
+
 test.for<[string, Step[], string[]]>([
   ['dies with it', [], []],
   ['loses it again', [['a1', copy(), { type: 'discarded', writes: [1] }]], ['no-lost-write']],

@@ -37,6 +37,7 @@ export function planOf(random: SeededRandom, options: ClusterOptions): OutagePla
     servers,
     size,
     hasLogs,
+    hasAllFounders: size === 'servers' && hasAllFounders({ ...options, servers }, hasLogs),
     hasUpgrade: release !== undefined && upgrade,
     hasWitness: servers > 2 && random.chance(0.25),
     isServed: false,
@@ -54,9 +55,6 @@ export function planOf(random: SeededRandom, options: ClusterOptions): OutagePla
     outages: random.pick([2, 3, 4]),
     failureTimeoutMs: hasLogs && size === 'servers' && random.chance(0.3) ? 2_500 : undefined,
   }
-  const stated = size === 'servers' && plan.extraPods === 0 ? servers : undefined
   const mayBeServed = plan.hasWitness && hasLogs && size === 'servers'
-  return mayBeServed && random.chance(0.5)
-    ? { ...plan, isServed: true, hasClient: true }
-    : { ...plan, hasAllFounders: hasAllFounders({ ...options, servers: stated }, hasLogs) }
+  return mayBeServed && random.chance(0.5) ? { ...plan, isServed: true, hasClient: true } : plan
 }

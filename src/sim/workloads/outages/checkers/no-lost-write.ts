@@ -69,7 +69,7 @@ function excuseOf(history: OutageHistory, write: Confirmed, read: OutageRecord<'
   const outliving = [...holders.keys()].filter(hasOutlived)
   if (outliving.length === 0) return 'write lost with its last holder'
   const isServer = (process: string): boolean => history.all('start', process).some(votes)
-  if (history.scope.hasAllFounders && outliving.some(isServer)) return undefined
+  if (history.scope.hasAllFounders && outliving.some(isServer) && !hadExtraVoter(history)) return undefined
   if (wasPresumedLost(history, write, read, holders)) return 'write lost after a report of a possible loss'
   const rivals = rivalsOf(history, write, read, holders)
   if (wonBehindPartition(history, write, rivals, holders)) return 'write lost to a group that wrote behind a partition'
@@ -83,6 +83,10 @@ function excuseOf(history: OutageHistory, write: Confirmed, read: OutageRecord<'
   const isSecondGroup = history.scope.size === 'none' && wasFoundedApart(history, read)
   return [...holders.keys()].some(keeps) && isSecondGroup ? KEPT : undefined
 }
+
+/** Whether more voters have run at once than `servers` says, so that a new lineage could do without one of them. */
+const hadExtraVoter = (history: OutageHistory): boolean =>
+  history.all('start').some(({ atMs }) => history.running(atMs).filter(votes).length > history.scope.servers)
 
 /** Whether the reader's group continues from a survivor that lacked the write, and that has warned of such a loss. */
 function wasPresumedLost(
