@@ -37,6 +37,8 @@ export interface Profile {
   readonly isQuorumMinStated?: true | undefined
   /** How far its history goes. A member omits it while it has the state of a view that can confirm messages. */
   readonly confirmed?: Confirmed | undefined
+  /** See `StatePort`. */
+  readonly hasStates?: true | undefined
   /** Present if the member states that option. */
   readonly confirm?: 'majority' | undefined
   /** The random id of the member's log. */
@@ -67,6 +69,7 @@ export function encodeProfile(profile: Profile): tutti.Profile.$Properties {
     quorumMin,
     quorumMinStated: profile.isQuorumMinStated,
     confirmed: profile.confirmed,
+    hasStates: profile.hasStates,
     votersMax,
     servers,
     expect,
@@ -91,6 +94,7 @@ export function decodeProfile(profile: tutti.Profile.$Properties | null | undefi
     quorumMin: Math.min(quorumMin ?? 0, MEMBERS_MAX) || undefined,
     isQuorumMinStated: profile?.quorumMinStated || undefined,
     confirmed: decodeConfirmed(profile?.confirmed),
+    hasStates: profile?.hasStates || undefined,
     votersMax: decodeVotersMax(votersMax),
     servers: decodeServers(servers),
     seat: decodeSeatId(seat),

@@ -185,6 +185,7 @@ test('servers without any state continue as soon as all of them are back', async
   await world.run(3_000)
   await world.boot('ac')
   expect(await world.write('b', 'second')).toBe(true)
+  expect(world.check()).toEqual([])
 })
 
 describe('a first start with two of three servers', () => {

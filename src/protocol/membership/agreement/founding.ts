@@ -1,5 +1,5 @@
 import { foundersOf, withFounders } from '../../../wire/founders.js'
-import { type AgreedView, headcount } from '../../../wire/view-codec.js'
+import { type AgreedView, headcount, type Peer } from '../../../wire/view-codec.js'
 import { isAmong, type Knowledge, type ViewDraft } from './view-draft.js'
 
 /**
@@ -20,8 +20,17 @@ export function withFounding(view: AgreedView, next: AgreedView, draft: ViewDraf
  * 2. The others exclude a, and write to an empty map. So the servers must have spent one view together, unless none of
  * them has a history.
  */
-function hasAllData(view: AgreedView, next: AgreedView, draft: ViewDraft, { hasDirectory }: Knowledge): boolean {
+function hasAllData(view: AgreedView, next: AgreedView, draft: ViewDraft, knowledge: Knowledge): boolean {
   if (next.members.every(peer => !draft.profileOf(peer)?.confirmed?.token)) return true
   const settled = next.members.filter(peer => peer.state !== 'awaited' && isAmong(view.members, peer))
-  return headcount({ members: settled }) >= foundersOf(next) && hasDirectory(view)
+  return headcount({ members: settled }) >= foundersOf(next) && haveListedStates(view, settled, knowledge)
 }
+
+/** Whether these members of `view` have listed their replicated states in it, or have none to list. */
+export const haveListedStates = (
+  view: AgreedView,
+  members: readonly Peer[],
+  { profiles, hasDirectory }: Pick<Knowledge, 'profiles' | 'hasDirectory'>,
+): boolean =>
+  hasDirectory(view) ||
+  members.every(({ incarnation }) => profiles.has(incarnation) && !profiles.get(incarnation)!.hasStates)
