@@ -161,7 +161,7 @@ export class Recorder {
       else if (name === 'unblocked') this.#event({ event: 'unblocked', reason: args[0] as string })
       else if (name === 'recovered') this.#onRecovered(args[0] as { orphans: number })
       else if (name === 'lost') this.#onLost(args[0] as Sent, args[1] as TuttiError)
-      else if (name === 'error') this.#lastError = args[0] as TuttiError
+      else if (name === 'error') this.#onError(args[0] as TuttiError)
       else if (name === 'left') this.#onLeft()
       return Reflect.apply(emit, group, [name, ...args])
     }
@@ -223,6 +223,12 @@ export class Recorder {
         data,
       })
     }
+  }
+
+  #onError(error: TuttiError): void {
+    const { code, message } = error
+    if (code === 'ERR_TUTTI_FATE_UNKNOWN') this.#event({ event: 'error', code, message })
+    else this.#lastError = error
   }
 
   #onLost(sent: Sent, { code, message }: TuttiError): void {

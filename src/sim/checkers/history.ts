@@ -1,7 +1,7 @@
 import type { TraceLine } from '../trace.js'
 import { attribute, revealOrders } from './attribution.js'
 import { type Decree, noteAgreement } from './decree.js'
-import { Keys, type Life, type SentMessage, type Stay, selfOf, type Tell, type TracedProcess } from './life.js'
+import { counted, Keys, type Life, type SentMessage, type Stay, selfOf, type Tell, type TracedProcess } from './life.js'
 import { place } from './placement.js'
 
 /** A trace in the form that checkers use: the sends, views and deliveries of each life, and the votes for each view. */
@@ -11,7 +11,7 @@ export interface History {
   /** The lives, by `senderOf`. */
   readonly bySender: ReadonlyMap<string, Life>
   readonly byIncarnation: ReadonlyMap<string, Life>
-  /** Number of lives by member name. */
+  /** Number of lives by member name. An incarnation that only the views of others show counts too. */
   readonly livesOf: ReadonlyMap<string, number>
   /** The agreements, by the tag of the closing view. */
   readonly decrees: ReadonlyMap<number, Decree>
@@ -76,6 +76,14 @@ function waiveTellsToExcludedJoiners({ process, stays }: Life, byIncarnation: Hi
   }
 }
 
+function countLives(lives: readonly Life[], byIncarnation: History['byIncarnation']): Map<string, number> {
+  const members = lives.flatMap(({ stays }) => stays.flatMap(stay => stay.members))
+  const untraced = new Map(
+    members.filter(each => !byIncarnation.has(each.incarnation)).map(each => [each.incarnation, each.name]),
+  )
+  return counted([...lives.map(({ process }) => process.name), ...untraced.values()], name => name)
+}
+
 class TraceReader {
   readonly #readings = new Map<string, Reading>()
   readonly #decrees = new Map<number, Decree>()
@@ -111,12 +119,9 @@ class TraceReader {
     for (const { group, sends } of processes)
       if (this.#logged.has(group)) for (const send of sends) Object.assign(send, { order: 'total', safe: true })
     assignEras(lives.filter(({ process }) => this.#logged.has(process.group)).flatMap(life => life.stays))
-    const livesOf = new Map<string, number>()
     for (const life of lives) {
       const last = life.stays.at(-1)
       if (last?.end === 'open' && life.fate !== 'live') last.end = life.fate === 'left' ? 'left' : 'broken'
-      const { name } = life.process
-      livesOf.set(name, (livesOf.get(name) ?? 0) + 1)
     }
     const misledViews = new Set([...this.#decrees.values()].map(({ misledView }) => misledView))
     for (const { before, lineage, id } of lives.flatMap(life => life.stays))
@@ -129,7 +134,7 @@ class TraceReader {
       lives,
       bySender: new Map(lives.map(life => [selfOf(life), life])),
       byIncarnation,
-      livesOf,
+      livesOf: countLives(lives, byIncarnation),
       decrees: this.#decrees,
       hasChannels: this.#hasChannels,
       seats: this.#seats,
@@ -199,6 +204,11 @@ class TraceReader {
           item.refused = true
           if ('isLost' in item) item.isLost = line.code === 'ERR_TUTTI_EXCLUDED'
           item.isUnsent = !DOUBTFUL.has(line.code) && !('sentView' in item && item.sentView !== undefined)
+        }
+        if (line.id === undefined && line.code === 'ERR_TUTTI_FATE_UNKNOWN') {
+          // An offer has failed while its parts were sent. No later one can have been accepted meanwhile.
+          const offer = process.sends.findLast(send => !send.hasId)
+          if (offer !== undefined) offer.refused = true
         }
         if (line.id === undefined && ENDINGS.has(line.code)) life.fate = 'failed'
         reading.isRefusal = line.code === 'ERR_TUTTI_LEFT'

@@ -134,11 +134,7 @@ function isThere({ lives }: TracedProcess): boolean {
  * The others may have seen the process before, when the group excluded it while it was joining. The application did not
  * get what they told it then.
  */
-const isOnlyLife = ({ process: { name }, incarnation }: Life, { lives, livesOf }: History): boolean =>
-  livesOf.get(name) === 1 &&
-  lives.every(({ stays }) =>
-    stays.every(({ members }) => members.every(member => member.name !== name || member.incarnation === incarnation)),
-  )
+const isOnlyLife = ({ process }: Life, { livesOf }: History): boolean => livesOf.get(process.name) === 1
 
 const sentTo = (receiver: Life, sender: TracedProcess): string[] =>
   sender.tells.filter(tell => tell.to === receiver.process.name && !tell.refused).map(tell => tell.key)

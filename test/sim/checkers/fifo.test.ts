@@ -212,6 +212,21 @@ it('catches a gap among told messages after the receiver rejoined', () => {
   ).toEqual(['delivered "five" from a without "four" before it'])
 })
 
+it('requires the first told message, unless an earlier process of that name may have got it', () => {
+  const toldTo = (first: string) =>
+    whatIsWrong(`
+      a starts
+      a sees 1: a ${first}
+      a tells b one
+      a sees 2: a b
+      a tells b two
+      b starts
+      b sees 2: a b
+      b is told two from a`)
+  expect(toldTo('b')).toEqual(['delivered "two" from a without "one" before it'])
+  expect(toldTo('b*')).toEqual([])
+})
+
 const classes = `
   a starts
   a sees 1: a b

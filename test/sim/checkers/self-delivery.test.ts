@@ -43,6 +43,16 @@ it('requires nothing from a crashed member, and no refused message', () => {
   ).toEqual([])
 })
 
+it('excuses only the last offer when the member has reported a loss', () => {
+  expect(
+    whatIsWrong(`
+      a starts
+      a sends one
+      a sends two
+      a loses an offer`),
+  ).toEqual(['sent "one", but never delivered it'])
+})
+
 it('requires the messages of a member that left in order', () => {
   expect(
     whatIsWrong(`

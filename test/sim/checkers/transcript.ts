@@ -9,6 +9,7 @@ import type { TraceLine } from '../../../src/sim/trace.js'
  *   a starts | a starts in orders | a sends hello | a sends hello as 7 | a packed 7 in 1 | a packed 7 in 1 of y | a is refused 7
  *   a tells b hello | a tells b hello as 7
  *   b delivers hello from a in 1 | b is told hello from a | b is excluded, now b* | b gives way to y | b goes on as y
+ *   b loses an offer
  *   b wants to leave | b leaves | b fails | b fails with LEFT | b crashes | b blocks for no-quorum | b unblocks for no-quorum
  *
  * Order and safety; the default is FIFO and not safe. `as 5` means total order with index 5:
@@ -147,6 +148,7 @@ function lineOf(text: string): TraceLine {
     [/^wants to leave$/, () => ({ process, op: 'leave' })],
     [/^leaves$/, () => ({ process, event: 'left' })],
     [/^fails$/, () => ({ process, event: 'error', code: 'ERR_TUTTI_LEAVE_TIMEOUT', message: 'took too long' })],
+    [/^loses an offer$/, () => ({ process, event: 'error', code: 'ERR_TUTTI_FATE_UNKNOWN', message: 'in part' })],
     [/^fails with LEFT$/, () => ({ process, event: 'error', code: 'ERR_TUTTI_LEFT', message: 'is leaving' })],
     [/^blocks for (\S+)$/, reason => ({ process, event: 'blocked', reason })],
     [/^unblocks for (\S+)$/, reason => ({ process, event: 'unblocked', reason })],

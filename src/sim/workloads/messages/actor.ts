@@ -1,4 +1,3 @@
-import { once } from 'node:events'
 import type { Message } from '../../../base/delivery.js'
 import type { TuttiError } from '../../../base/errors.js'
 import type { View, ViewChange } from '../../../base/types.js'
@@ -279,7 +278,7 @@ export class Actor implements Application {
       if (message.to !== undefined) send(group.tell(message.to, data))
       // Uses both ways of sending: `send` waits in the group's queue, `offer` makes the caller wait.
       else if (i % 3 > 0) send(group.send(data, { order, safe }))
-      else while (!group.offer(data, { order, safe })) await once(group, 'drain')
+      else while (!group.offer(data, { order, safe })) await new Promise<void>(resolve => group.once('drain', resolve))
       if (i % 2 === 0) aside?.offer(`${i}`, { order, safe })
     }
     return sending

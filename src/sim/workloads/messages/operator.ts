@@ -44,7 +44,7 @@ export class SimOperator {
    */
   get #mustWait(): boolean {
     const { options, processes } = this.#cluster
-    // A schedule keeps a majority of the servers.
+    // A schedule keeps as many servers as the group needs to start again.
     if (options.servers !== undefined) return false
     const gone = this.#actors
       .filter(({ name, stays }) => !stays && !this.#cluster.process(name))

@@ -113,7 +113,7 @@ export function scheduleOf(seed: number, options: ScheduleOptions = {}): Schedul
   if (options.faults === undefined && compound.chance(0.25))
     faults.push(...compoundFaultOf(names, durationMs, compound))
   // A member that restarts after the others have left must still find as many as it expects.
-  const expected = servers ? majorityOf(servers) : logs ? majorityOf(names.length) : 0
+  const expected = logs ? majorityOf(servers ?? names.length) : (servers ?? 0)
   // Any leaver may hold a seat, and a fault may keep the spare members from taking it.
   const spares = servers && logs ? names.length - servers : 0
   const members = membersOf(names, names.length - expected - spares, faults, durationMs, random)
