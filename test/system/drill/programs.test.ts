@@ -8,8 +8,8 @@ test('the production program has exactly the options of the example', () => {
   expect(joinIn('programs/server.mjs')).toBe(joinIn('../../../examples/production/server.mjs'))
 })
 
-test('the LAN program has no options but the one that opens it', () => {
-  expect(textOf('programs/lan.mjs')).toContain("await join('hall', OPEN)\n")
+test('the LAN program has no options but those that open it and let its map span hosts', () => {
+  expect(textOf('programs/lan.mjs')).toContain("await join('hall', { ...OPEN, quorumMin: 1 })\n")
 })
 
 test('the ledger has exactly the options of the Byzantine guide, and is open', () => {
