@@ -122,6 +122,16 @@ describe('the older process', () => {
     expect(await world.until(runOnce(world.groups.a, 'today'))).toBe(true)
   })
 
+  test('is not refused for a younger stranger in its first view', async () => {
+    const world = await hosts('a')
+    world.shareAddress('b', 'a')
+    void world.spawn('b')
+    await world.run(1)
+    await world.add('c')
+    expect(world.views.b[0].view.members.map(({ name }) => name)).toEqual(['a', 'b', 'c'])
+    expect((await mapAt(world, 'b')).size).toBe(0)
+  })
+
   test('carries on even after the stranger has become the older one', async () => {
     const world = await hosts('abc')
     const map = await mapAt(world, 'a')
