@@ -290,8 +290,6 @@ export class FaultInjector<Own extends string = never> {
       }
       process.group!.prependListener('error', die)
       await this.#breakDisk(host, 'failing')
-      // A call to the disk may have failed without having returned yet.
-      await this.#plan.work(50)
       this.#cluster.start([host])
     },
   }
@@ -410,6 +408,8 @@ export class FaultInjector<Own extends string = never> {
     await this.#plan.work(state !== 'failing' && this.#random.chance(0.4) ? 7_000 : this.#durationMs)
     setDiskState(sim, host, dir, 'working', this.#random)
     if (state === 'full') this.#diskRetriedAtMs = sim.nowMs + DISK_RETRY_MS
+    // A call that has hung or failed may not have returned yet.
+    if (state === 'hung' || state === 'failing') await this.#plan.work(50)
   }
 }
 
