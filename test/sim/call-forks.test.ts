@@ -4,14 +4,14 @@ import { checkCalls } from '../../src/sim/workloads/calls/checkers.js'
 import { ForkTracker } from '../../src/sim/workloads/calls/forks.js'
 
 /** A history of replicas that begin in view 1 of the lineage `main`. */
-function history() {
+function history(hasServers = false) {
   const trace = []
   const calls = new Map()
   let step = 0
   function replica(process: string, view = { lineage: 'main', id: 1, primary: true }) {
     const group = Object.assign(new EventEmitter(), { view })
     trace.push({ process, event: 'view', ...view })
-    const tracker = new ForkTracker(group, trace)
+    const tracker = new ForkTracker(group, trace, hasServers)
     return {
       quorum: (hasQuorum: boolean) => group.emit('quorum', hasQuorum),
       mislead: () => trace.push({ process, event: 'misled', lineage: group.view.lineage, view: group.view.id }),
@@ -109,4 +109,18 @@ test.each([
   b.run('p', 'q')
   replica('c', { lineage: 'fork', id: 3, primary }).run('q', 'p')
   expect(broken()).toEqual(['call-order'])
+})
+
+test.each([
+  ['before', []],
+  ['in', ['call-order']],
+])('with `servers`, another order %s the first view of a misled replica breaks %j', (when, expected) => {
+  const { a, b, broken } = history(true)
+  a.run('p', 'q')
+  b.quorum(false)
+  b.mislead()
+  if (when === 'before') b.run('q', 'p')
+  b.enter('fork', 2)
+  if (when === 'in') b.run('q', 'p')
+  expect(broken()).toEqual(expected)
 })

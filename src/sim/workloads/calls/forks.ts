@@ -7,18 +7,21 @@ import type { Execution } from './checkers.js'
  * Finds the executions of a replica that belong to a *fork*: a side that has continued beside the rest of the group.
  * That happens with `partition: 'continue'`, and when a rejecting firewall has misled the members. A fork closes the
  * last common view by itself, so it also owns the executions between the loss of its quorum and its first view.
- * A fork stays one if it wins the merge, and the replicas that join it become part of it.
+ * A fork stays one if it wins the merge, and the replicas that join it become part of it. With `servers`, misled members
+ * commit nothing, so their fork ends with the last common view.
  */
 export class ForkTracker {
   readonly #trace: readonly TraceLine[]
+  readonly #hasServers: boolean
   #view: View
   /** The lineage of the fork that this replica is in, if any. */
   #fork: string | undefined
   #sinceQuorumLoss: Execution[] | undefined
 
   /** @param trace  shows in which views a firewall has misled a member */
-  constructor(group: Group, trace: readonly TraceLine[]) {
+  constructor(group: Group, trace: readonly TraceLine[], hasServers: boolean) {
     this.#trace = trace
+    this.#hasServers = hasServers
     this.#view = group.view
     this.#fork = this.#forkOf(group.view)
     group.on('quorum', hasQuorum => {
@@ -47,7 +50,8 @@ export class ForkTracker {
 
   /** The answer depends on the lineage alone, so its founders and those who join it later are compared. */
   #forkOf({ lineage, primary }: View): string | undefined {
-    return !primary || misledStartOf(lineage, this.#trace) !== undefined ? lineage : undefined
+    const isMisled = !this.#hasServers && misledStartOf(lineage, this.#trace) !== undefined
+    return !primary || isMisled ? lineage : undefined
   }
 }
 

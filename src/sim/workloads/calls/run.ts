@@ -210,7 +210,7 @@ class CallsRun {
     const isCorrect = this.#correct.includes(group.self.name)
     // The wrong answers tend to arrive first.
     const delayMs = isCorrect ? this.#random.pick([0, 0, 3, 15]) : 0
-    const forks = new ForkTracker(group, this.#cluster.options.servers === undefined ? this.#sim.trace : [])
+    const forks = new ForkTracker(group, this.#sim.trace, this.#cluster.options.servers !== undefined)
     const answering = group.answer(request => {
       const { record, registered } = this.#calls.get(request.text())!
       const value = isCorrect ? record.correct : this.#random.chance(0.9) ? 'wrong' : null
