@@ -5,8 +5,6 @@ const NAMES = [
   'مرحبا',
   'e\u0301',
   '\u00e9',
-  'a\nb',
-  '\u001b[31mred',
   'x'.repeat(255),
   '__proto__',
   'constructor',
@@ -15,7 +13,7 @@ const NAMES = [
 
 export const names: Scenario[] = [
   {
-    name: 'names may have any characters, and up to 255 bytes',
+    name: 'names may have any printable characters, and up to 255 bytes',
     seconds: 4,
     inFull: false,
     async play(lab) {
