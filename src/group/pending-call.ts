@@ -133,8 +133,11 @@ function tooFewVoters(call: Waiting['call'], context: MemberContext): Pending | 
       `Locks and writes wait until more members are present. Start or reconnect the other members. ${ifRunning(context)}`
     return engine.view.expect > 0 ? { call, reason: 'members', members: [], remedy } : null
   }
+  const { quorumMin, servers } = engine.view
+  const isImplied = servers !== undefined && quorumMin === Math.floor(servers / 2) + 1
+  const cause = isImplied ? `a majority of ${servers} \`servers\`` : '`quorumMin`'
   const remedy =
-    `the group has fewer than ${engine.view.quorumMin} voters (\`quorumMin\`), so it has no leader. ` +
+    `the group has fewer than ${quorumMin} voters (${cause}), so it has no leader. ` +
     `Locks and writes wait until more voters are present. Start or reconnect the other voters. ${ifRunning(context)}`
   return { call, reason: 'voters', members: [], remedy }
 }

@@ -75,7 +75,8 @@ export class OneHost {
     return optionError(
       `${what} needs the option \`servers\`, because the group has a voter on another host (${name} at ` +
         `${endpoint.address}). Without it, two hosts could commit different writes, or hold the same lock. ` +
-        'Pass `servers` (--servers) at every server, and voter: false (--client) at all other members. ' +
+        'Choose the processes that vote, and pass their number at each of them, such as `servers: 3` (--servers 3). ' +
+        'It takes three to survive the loss of one. Pass voter: false (--client) at all other members. ' +
         'To accept that risk instead, pass quorumMin: 1 (--quorum-min 1)',
     )
   }

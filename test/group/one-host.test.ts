@@ -19,7 +19,7 @@ const COUNTER = { initial: () => 0, apply: (count: number) => count + 1 }
 const NO_STATE = { snapshot: () => '', restore() {} }
 const REFUSAL = {
   code: 'ERR_TUTTI_OPTION',
-  message: expect.stringMatching(/\(a at 10\.0\.0\.1\).*`servers`.*quorumMin: 1/),
+  message: expect.stringMatching(/\(a at 10\.0\.0\.1\).*`servers: 3`.*quorumMin: 1/),
 }
 
 /** Members with the default options. */

@@ -13,10 +13,13 @@ import { OwnAddresses } from '../addresses/own-addresses.js'
 /** Any host can cause a report, so their number is bounded. */
 const REPORTED_HOSTS_MAX = 16
 
+const PASSING =
+  "at every member, such as `secret: fs.readFileSync('secret')` (the tutti command takes --secret-file secret)"
 const SPANNING =
-  'Without a secret, a group stays on one host. To span hosts, create a secret with `tutti key --secret > secret`, ' +
-  "and pass the same one at every member: `secret: readFileSync('secret')` (--secret-file secret). " +
-  'To let anybody on the network read and join the group, pass `secret: false` (--no-secret)'
+  'To span hosts, create a secret with `npx --no -- tutti key --secret > secret`, and pass the same one ' +
+  `${PASSING}. To let anybody on the network read and join the group, pass \`secret: false\` (--no-secret)`
+/** A new secret would overwrite the one that the user has just copied. */
+const JOINING_SEALED = `To join that group, pass its secret ${PASSING}`
 const STAYING_APART =
   "To stay apart, pass `interface: '127.0.0.1'` (--interface 127.0.0.1) at every member of this host"
 const STAYING_APART_WITH_PEERS = 'To stay apart, list only 127.0.0.1 in `peers` (--peers)'
@@ -91,8 +94,9 @@ export class HostGuard {
     const { address } = from
     if (this.#own.hasLost(address)) return false
     if (this.#mayReport(address) && !this.#isOfObserver(datagram, from)) {
-      const how = isSealed(datagram, 0) ? ', with a secret' : ''
-      this.#report(address, `the group ${this.#options.group} is also used on ${address}${how}`)
+      const problem = `the group ${this.#options.group} is also used on ${address}`
+      if (isSealed(datagram, 0)) this.#report(address, `${problem}, with a secret`, JOINING_SEALED)
+      else this.#report(address, problem)
     }
     // An answer to an answer would never end.
     return !isRefusal(datagram) && !(isSealed(datagram, 0) && kindOf(datagram, 0) === NOTICE)
@@ -111,10 +115,11 @@ export class HostGuard {
     return this.#reported.size < REPORTED_HOSTS_MAX && !this.#reported.has(address)
   }
 
-  #report(address: string, problem: string): void {
+  #report(address: string, problem: string, remedy = SPANNING): void {
     if (!this.#mayReport(address) || !this.#own.isForeign(address)) return
     this.#reported.add(address)
-    const text = `${problem}. ${SPANNING}. ${this.#options.hasPeers ? STAYING_APART_WITH_PEERS : STAYING_APART}`
+    const apart = this.#options.hasPeers ? STAYING_APART_WITH_PEERS : STAYING_APART
+    const text = `${problem}. Without a secret, a group stays on one host. ${remedy}. ${apart}`
     if (this.#isJoining) this.#rejection.abort(optionError(text))
     else this.#options.warn(text)
   }

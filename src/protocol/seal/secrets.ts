@@ -81,4 +81,4 @@ function checked(secret: Uint8Array): Uint8Array {
 }
 
 export const wrongSecret = (problem: string): TuttiError =>
-  optionError(`${problem}; create one with \`tutti key --secret\``)
+  optionError(`${problem}; create one with \`npx --no -- tutti key --secret\``)

@@ -215,6 +215,13 @@ describe('a first start with two of three servers', () => {
   })
 })
 
+test('the last of two servers names the option that it has passed', async () => {
+  const world = await running('map', 'ab', { servers: 2 })
+  await world.leave('b')
+  expect(await world.write('a', 'second')).toBe(false)
+  expect(world.waits.a.remedy).toContain('fewer than 2 voters (a majority of 2 `servers`)')
+})
+
 test('five servers with quorumMin: 3 begin with three', async () => {
   await running('map', 'abc', { servers: 5, quorumMin: 3 })
 })

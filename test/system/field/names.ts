@@ -1,15 +1,6 @@
 import type { Scenario } from './scenario.js'
 
-const NAMES = [
-  'Ana María 🦊',
-  'مرحبا',
-  'e\u0301',
-  '\u00e9',
-  'x'.repeat(255),
-  '__proto__',
-  'constructor',
-  '0',
-]
+const NAMES = ['Ana María 🦊', 'مرحبا', 'e\u0301', '\u00e9', 'x'.repeat(255), '__proto__', 'constructor', '0']
 
 export const names: Scenario[] = [
   {

@@ -22,6 +22,7 @@ const isPossible = whyNoNamespaces() === undefined
 const SECRET = 'the secret of a test'
 const [KNOCK, REFUSAL] = [knockOf, refusalOf].map(of => Buffer.from(of('shop')).toString('hex'))
 const REJECTED = /rejected ERR_TUTTI_OPTION .*tutti key --secret.*`secret: false`.*To stay apart/
+const NEEDS_THEIRS = /rejected ERR_TUTTI_OPTION .*one host\. To join that group, pass its secret.*To stay apart/
 
 function twoHosts(): { lan: Lan; first: Namespace; second: Namespace } {
   const lan = Lan.of(2)
@@ -101,14 +102,14 @@ describe.runIf(isPossible)('nothing but knocks leaves the host (root)', () => {
 
 describe.runIf(isPossible)('a joiner without a secret (root)', () => {
   test.each([
-    ['stays on its host', {}, 'also used on 10.77.0.1.'],
-    ['is open', { secret: false }, 'also used on 10.77.0.1.'],
-    ['has a secret', { secret: SECRET }, 'also used on 10.77.0.1, with a secret.'],
-  ])('is rejected if the group on another host %s, and can stay apart', async (_, options, problem) => {
+    ['stays on its host', {}, 'also used on 10.77.0.1.', REJECTED],
+    ['is open', { secret: false }, 'also used on 10.77.0.1.', REJECTED],
+    ['has a secret', { secret: SECRET }, 'also used on 10.77.0.1, with a secret.', NEEDS_THEIRS],
+  ])('is rejected if the group on another host %s, and can stay apart', async (_, options, problem, advice) => {
     const { first, second } = twoHosts()
     const running = await shows(talker(first, options), 'view of 1')
     const joiner = await shows(talker(second, { next: { interface: '127.0.0.1' } }), 'view of 1')
-    expect(joiner.output()).toMatch(REJECTED)
+    expect(joiner.output()).toMatch(advice)
     expect(joiner.output()).toContain(problem)
     await showsAgain(running, 'hears')
     expect(running.output()).not.toContain('view of 2')
@@ -119,7 +120,7 @@ describe.runIf(isPossible)('a joiner without a secret (root)', () => {
     const server = (name: string) => ({ name, servers: 2, log: { dir: temporaryDirectory() } })
     await shows(talker(first, { ...server('a'), secret }), 'TUTTI_WAITING')
     const joiner = await shows(talker(second, { ...server('b'), next: { secret } }), 'hears a')
-    expect(joiner.output()).toMatch(REJECTED)
+    expect(joiner.output()).toMatch(secret ? NEEDS_THEIRS : REJECTED)
   })
 
   test('is rejected if `peers` has another host, to which it sends nothing', async () => {
