@@ -27,9 +27,11 @@ import { explain } from '../sockets/socket-errors.js'
 import {
   CAN_SIZE_BUFFERS,
   checkRoute,
+  keepOnHost,
   multicastInterface,
   openSocket,
   type SocketPlan,
+  setMulticastTtl,
   type UdpSocket,
 } from '../sockets/udp-socket.js'
 import { DataRoute } from './data-route.js'
@@ -76,9 +78,9 @@ export async function openUdpNetwork(
     if (!group) return new UdpNetwork(options, at, local, sending, undefined)
     const to = scoped(group, at)
     await checkRoute(at, to, options.port, local)
-    const ttl = guard ? 0 : (options.ttl ?? 1)
-    sending.promised.setMulticastInterface(multicastInterface(at)).setMulticastTTL(ttl).setMulticastLoopback(true)
-    if (at.family === 6) sending.native?.setMulticastHops(ttl)
+    sending.promised.setMulticastInterface(multicastInterface(at)).setMulticastLoopback(true)
+    if (guard) keepOnHost(sending, at)
+    else setMulticastTtl(sending, at, options.ttl ?? 1)
     if (options.isObserver) return new UdpNetwork(options, at, local, sending, undefined)
     // Windows cannot bind a multicast address.
     const address = process.platform === 'win32' ? (at.family === 6 ? '::' : '0.0.0.0') : to

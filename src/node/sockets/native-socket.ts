@@ -17,6 +17,7 @@ const SO_RCVBUFFORCE = 33
 const SO_TIMESTAMPNS = 35
 const SO_MEMINFO = 55
 const IPPROTO_IP = 0
+const IP_MULTICAST_TTL = 33
 const IP_MULTICAST_ALL = 49
 const IPPROTO_IPV6 = 41
 const IPV6_MULTICAST_HOPS = 18
@@ -157,9 +158,10 @@ export class NativeSocket {
     else this.#set(IPPROTO_IP, IP_MULTICAST_ALL, 0)
   }
 
-  /** libuv takes a socket that it has not created for one of IPv4, so its `setMulticastTTL` has no effect on IPv6. */
-  setMulticastHops(hops: number): void {
-    if (!this.#set(IPPROTO_IPV6, IPV6_MULTICAST_HOPS, hops)) throw this.#failure('setsockopt')
+  setMulticastTtl(family: Family, ttl: number): void {
+    const isSet =
+      family === 6 ? this.#set(IPPROTO_IPV6, IPV6_MULTICAST_HOPS, ttl) : this.#set(IPPROTO_IP, IP_MULTICAST_TTL, ttl)
+    if (!isSet) throw this.#failure('setsockopt')
   }
 
   /**

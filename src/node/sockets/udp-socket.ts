@@ -1,4 +1,5 @@
 import { DgramAsPromised, type SocketAsPromised } from 'dgram-as-promised'
+import { optionError } from '../../base/errors.js'
 import { type Family, type InterfaceAddress, zoneOf } from '../addresses/interfaces.js'
 import { RUNTIME } from '../process/runtime.js'
 import { type Libc, NativeSocket } from './native-socket.js'
@@ -144,6 +145,23 @@ export async function checkRoute(at: InterfaceAddress, group: string, port: numb
   } finally {
     await promised.close()
   }
+}
+
+/** libuv takes a socket that it has not created for one of IPv4, so dgram could not set the TTL of IPv6 there. */
+export function setMulticastTtl({ promised, native }: UdpSocket, at: InterfaceAddress, ttl: number): void {
+  if (native) native.setMulticastTtl(at.family, ttl)
+  else promised.setMulticastTTL(ttl)
+}
+
+/** Keeps the socket's multicasts on this host. The dgram of Bun and Deno refuses the TTL of 0 that does so. */
+export function keepOnHost(socket: UdpSocket, at: InterfaceAddress): void {
+  if (socket.native || RUNTIME === 'node') setMulticastTtl(socket, at, 0)
+  else if (!at.loopback)
+    throw optionError(
+      `without a secret, a group stays on one host, but ${RUNTIME} cannot keep multicasts from leaving ${at.name}. ` +
+        "Pass `interface: '127.0.0.1'` (--interface 127.0.0.1) at every member, or a `secret` (--secret-file). " +
+        'To let anybody on the network read and join the group, pass `secret: false` (--no-secret)',
+    )
 }
 
 /** The interface in the form that Node's multicast calls expect. */

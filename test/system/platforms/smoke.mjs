@@ -13,6 +13,8 @@ import { join } from 'tutti'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { openUdpNetwork } from '../../../build/src/node/network/udp-network.js'
+import { loadNative } from '../../../build/src/node/sockets/native-socket.js'
+import { keepOnHost, openSocket } from '../../../build/src/node/sockets/udp-socket.js'
 
 const MAIN = path.join(import.meta.dirname, '../../../dist/src/cli/main.js')
 const ECHO = path.join(import.meta.dirname, 'echo-member.mjs')
@@ -66,6 +68,15 @@ const STEPS = {
     clearInterval(timer)
     assert.ok(ticks < hops / 2, `${hops} datagrams took ${ticks} ticks of the only timer`)
     await Promise.all(ports.map(port => port.close()))
+  },
+
+  async 'a socket for a group without a secret keeps its multicasts on the host, or is refused'() {
+    const at = { name: 'eth0', family: 4, address: '127.0.0.1', loopback: false }
+    const libc = await loadNative()
+    const socket = await openSocket({ at, libc, address: at.address, port: 0, receiveBufferBytes: 1 << 16 })
+    if (RUNTIME === 'node' || libc) keepOnHost(socket, at)
+    else assert.throws(() => keepOnHost(socket, at), { code: 'ERR_TUTTI_OPTION', message: /127\.0\.0\.1.*`secret`/ })
+    await socket.close()
   },
 
   async 'a logged map survives a checkpoint and a restart'() {
