@@ -7,8 +7,8 @@ import type { Execution } from './checkers.js'
  * Finds the executions of a replica that belong to a *fork*: a side that has continued beside the rest of the group.
  * That happens with `partition: 'continue'`, and when a rejecting firewall has misled the members. A fork closes the
  * last common view by itself, so it also owns the executions between the loss of its quorum and its first view.
- * A fork stays one if it wins the merge, and the replicas that join it become part of it. With `servers`, misled members
- * commit nothing, so their fork ends with the last common view.
+ * A fork stays one if it wins the merge, and the replicas that join it become part of it. With `servers`, misled
+ * members commit nothing, so their fork ends with the last common view.
  */
 export class ForkTracker {
   readonly #trace: readonly TraceLine[]
