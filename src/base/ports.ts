@@ -24,8 +24,7 @@ export interface Ports {
 
 /** A member in the register of its host. */
 export interface Resident {
-  /** The UDP port of its endpoint. */
-  readonly port: number
+  readonly endpoint: Endpoint
   readonly pid: number
 }
 
@@ -35,7 +34,7 @@ export interface HostPort {
    * Lists this member under these keys, in place of those of the last call. An entry ends with its process.
    * @param keys  hexadecimal texts
    */
-  register(keys: readonly string[], port: number, onError: (error: Error) => void): void
+  register(keys: readonly string[], endpoint: Endpoint, onError: (error: Error) => void): void
   /** The members that are listed under any of these keys. */
   residents(keys: readonly string[]): Resident[]
 }

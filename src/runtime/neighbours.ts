@@ -4,6 +4,7 @@ import type { HostPort, Resident } from '../base/ports.js'
 import { listed } from '../base/prose.js'
 import type { ViewEvent } from '../base/types.js'
 import type { Keyring } from '../protocol/seal/keyring.js'
+import { textOf } from '../wire/endpoints.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import type { MemberContext } from './context.js'
 import type { OneHost } from './one-host.js'
@@ -55,7 +56,7 @@ export class Neighbours {
   /** Why this member waits for its neighbours. Undefined if it does not. */
   get remedy(): string | undefined {
     if (!this.areAwaited || this.#absent.length === 0) return undefined
-    const processes = this.#absent.map(({ pid, port }) => `${pid} (UDP port ${port})`)
+    const processes = this.#absent.map(({ pid, endpoint }) => `${pid} (UDP port ${endpoint.port})`)
     return (
       `on this host, the process ${listed(processes)} has data of this group, and has not joined. It may be stopped, ` +
       'as at a breakpoint. Let it run again, or end it to give up its data'
@@ -102,19 +103,21 @@ export class Neighbours {
 
   close(): void {
     this.#standing = 'unregistered'
-    this.#host?.register([], 0, this.#onError)
+    this.#host?.register([], this.#context.engine.self.endpoint, this.#onError)
   }
 
   /** Returns whether a doubt has ended. */
   #look(): boolean {
     const { driver, engine, latestView, waits } = this.#context
     if (!this.areAwaited || latestView === null || latestView.tag !== this.#view?.tag) return false
-    const members = latestView.members.filter(member => this.#oneHost.isLocal(member))
-    const ports = new Set([engine.self, ...members].map(({ endpoint }) => endpoint.port))
+    const members = [engine.self, ...latestView.members.filter(member => this.#oneHost.isLocal(member))]
+    // Behind an address translator, the view has another address than the register.
+    const present = new Set(
+      members.flatMap(({ endpoint }) => [endpoint, { ...engine.self.endpoint, port: endpoint.port }]).map(textOf),
+    )
     const residents = this.#oneHost.isUnsized ? (this.#host?.residents(this.#keys) ?? []) : []
-    this.#absent = [
-      ...new Map(residents.filter(({ port }) => !ports.has(port)).map(each => [each.port, each])).values(),
-    ]
+    const byEndpoint = new Map(residents.map(each => [textOf(each.endpoint), each]))
+    this.#absent = [...byEndpoint].flatMap(([text, resident]) => (present.has(text) ? [] : resident))
     if (this.#absent.length === 0) this.#standing = 'current'
     else {
       driver.schedule(POLL_MS, this.#poll)
@@ -134,22 +137,22 @@ export class Neighbours {
   /** The address and the port change when this member moves. */
   #updateEntry(): void {
     if (this.#standing !== 'unregistered')
-      this.#host?.register(this.#keys, this.#context.engine.self.endpoint.port, this.#onError)
+      this.#host?.register(this.#keys, this.#context.engine.self.endpoint, this.#onError)
   }
 
   /** Processes that can form one group have a key in common. */
   get #keys(): string[] {
-    const { options, engine } = this.#context
-    const place = [
-      options.group,
-      options.address,
-      options.port,
-      options.peers !== undefined,
-      engine.self.endpoint.address,
-    ]
+    const { options, engine, driver } = this.#context
+    const { group, address, peers } = options
+    // A stopped process does not follow a change of the host's address, but its options would lead it to the new one.
+    const places = [engine.self.endpoint.address, [options.interface, peers]]
+    const localPeers = (driver.peerContacts ?? []).filter(peer => this.#oneHost.isLocal(peer))
+    const ports = [...new Set([options.port, ...localPeers.map(({ endpoint }) => endpoint.port)])]
     const secrets = this.#keyring?.secrets.map(({ hostKey }) => hostKey) ?? []
     if (this.#keyring === undefined || this.#keyring.plaintext !== undefined) secrets.push('')
-    return secrets.map(secret => hash('sha256', JSON.stringify([...place, secret])).slice(0, KEY_DIGITS))
+    return places
+      .flatMap(place => ports.flatMap(port => secrets.map(secret => [place, port, secret])))
+      .map(key => hash('sha256', JSON.stringify([group, address, peers !== undefined, key])).slice(0, KEY_DIGITS))
   }
 
   readonly #onError = (cause: Error): void => {

@@ -318,7 +318,10 @@ export class Simulation {
       const countsServers = !opened.hasLog && !opened.internals.continuesApart
       return recorder.attach(opened, countsServers ? options.servers : undefined)
     }
-    const host = this.#register.portFor(ordinal + 1, pid => !this.#lives[pid - 1].process.stopped)
+    const host = this.#register.portFor(ordinal + 1, pid => {
+      const other = this.#lives[pid - 1]
+      return !other.process.stopped && this.addresses.of(other.name) === this.addresses.of(name)
+    })
     return { ports: { network: port, clock: process.clock, random, signatures, cipher: port.cipher, host }, attach }
   }
 

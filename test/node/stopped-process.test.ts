@@ -1,51 +1,104 @@
 import { spawn } from 'node:child_process'
 import { on } from 'node:events'
 import { fileURLToPath } from 'node:url'
-import { expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { whyNoNamespaces } from '../../bench/harness/namespaces/availability.js'
+import { Lan } from '../../bench/harness/namespaces/lan.js'
 import { NodeHost } from '../../src/node/process/node-host.js'
 import { freeRange } from '../ports.js'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
 test('the register lists a member under each of its keys, until it takes others', () => {
-  const [host, port] = [new NodeHost(), freeRange()]
+  const [host, endpoint] = [new NodeHost(), { address: 'fe80::1%eth0.1', port: freeRange() }]
   const [a, b] = ['a', 'b'].map(digit => `${digit}${process.pid}`)
-  const register = (...keys: string[]) => host.register(keys, port, error => expect.unreachable(error.message))
+  const register = (...keys: string[]) => host.register(keys, endpoint, error => expect.unreachable(error.message))
   const listed = () => [a, b].map(key => new NodeHost().residents([key]))
   register(a, b)
-  expect(listed()).toEqual(Array(2).fill([{ port, pid: process.pid }]))
+  expect(listed()).toEqual(Array(2).fill([{ endpoint, pid: process.pid }]))
   register(b)
-  expect(listed()).toEqual([[], [{ port, pid: process.pid }]])
+  expect(listed()).toEqual([[], [{ endpoint, pid: process.pid }]])
   register()
   expect(listed()).toEqual([[], []])
 })
 
 /** Starts a process that writes its name into a map. `next` gives its reports of waits, and then the keys. */
-function start(name: string, port: number) {
+function start(name: string, options: object, launcher: readonly string[] = []) {
   const program = `
     import { join } from 'tutti'
     import { ReplicatedMap } from 'tutti/map'
-    const group = await join('stopped', { name: '${name}', interface: '127.0.0.1', port: ${port} })
+    const group = await join('stopped', ${JSON.stringify({ name, ...options })})
     const map = await ReplicatedMap.open(group.on('waiting', ({ remedy }) => process.send(remedy)), 'names')
     await map.set('${name}', 1)
     process.send([...map.keys()].join())`
-  const stdio = ['ignore', 'ignore', 'ignore', 'ipc'] as const
-  const child = spawn(process.execPath, ['--input-type=module', '-e', program], { cwd: root, stdio: [...stdio] })
+  const [command, ...args] = [...launcher, process.execPath, '--input-type=module', '-e', program]
+  const child = spawn(command, args, { cwd: root, stdio: ['ignore', 'ignore', 'ignore', 'ipc'] })
   const messages = on(child, 'message')
   onTestFinished(() => void child.kill('SIGKILL'))
   return { child, next: async (): Promise<string> => (await messages.next()).value[0] }
 }
 
-test.skipIf(process.platform === 'win32').each([
-  ['SIGCONT', 'a,b'],
-  ['SIGKILL', 'b'],
-] as const)('a new process names a stopped one, and writes only after %s', { tags: 'slow' }, async (signal, keys) => {
-  const port = freeRange()
-  const a = start('a', port)
+type Started = ReturnType<typeof start>
+
+async function stopped(a: Started): Promise<Started> {
   expect(await a.next()).toBe('a')
   a.child.kill('SIGSTOP')
-  const b = start('b', port)
+  return a
+}
+
+/** Returns the keys that b has once a has got the signal. */
+async function afterWaiting(b: Started, a: Started, signal: NodeJS.Signals): Promise<string> {
   expect(await b.next()).toContain(`the process ${a.child.pid} (UDP port`)
   a.child.kill(signal)
-  expect(await b.next()).toBe(keys)
+  let report = await b.next()
+  while (report.includes(' ')) report = await b.next()
+  return report
+}
+
+describe.skipIf(process.platform === 'win32')('a new process beside a stopped one', { tags: 'slow' }, () => {
+  test.each([
+    ['SIGCONT', 'a,b'],
+    ['SIGKILL', 'b'],
+  ] as const)('names it, and writes only after %s', async (signal, keys) => {
+    const options = { interface: '127.0.0.1', port: freeRange() }
+    const a = await stopped(start('a', options))
+    expect(await afterWaiting(start('b', options), a, signal)).toBe(keys)
+  })
+
+  test('waits if `peers` gives each of them its own port', async () => {
+    const ports = [freeRange(), freeRange()]
+    const peers = ports.map(port => `127.0.0.1:${port}`)
+    const a = await stopped(start('a', { peers, port: ports[0] }))
+    expect(await afterWaiting(start('b', { peers, port: ports[1] }), a, 'SIGCONT')).toBe('a,b')
+  })
+
+  test.each([{ peers: '127.0.0.1' }, { interface: '127.0.0.1' }])(
+    'does not wait for a deployment on another port, with %j',
+    async options => {
+      await stopped(start('a', { ...options, port: freeRange() }))
+      expect(await start('b', { ...options, port: freeRange() }).next()).toBe('b')
+    },
+  )
+
+  describe.runIf(whyNoNamespaces() === undefined)('with the default options (root)', () => {
+    function oneHost() {
+      const lan = Lan.of(1)
+      onTestFinished(() => lan.remove())
+      return lan.hosts[0]
+    }
+
+    test('waits although the host has another address by now', async () => {
+      const host = oneHost()
+      const a = await stopped(start('a', {}, host.launcher))
+      host.sh('ip -4 address flush dev eth0', 'ip address add 10.77.0.11/24 dev eth0')
+      host.sh('ip route replace default via 10.77.0.254')
+      expect(await afterWaiting(start('b', {}, host.launcher), a, 'SIGCONT')).toBe('a,b')
+    })
+
+    test('does not wait for a deployment on another interface', async () => {
+      const { launcher } = oneHost()
+      await stopped(start('a', { interface: '127.0.0.1' }, launcher))
+      expect(await start('b', {}, launcher).next()).toBe('b')
+    })
+  })
 })

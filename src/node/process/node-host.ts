@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { createServer, type Server } from 'node:net'
 import type { HostPort, Resident } from '../../base/ports.js'
+import type { Endpoint } from '../../base/types.js'
 
 /** Where a system keeps the names of the local sockets of `node:net`. Node.js has no call that lists them. */
 interface SocketNames {
@@ -26,8 +27,8 @@ export class NodeHost implements HostPort {
   /** By name. */
   readonly #sockets = new Map<string, Server>()
 
-  register(keys: readonly string[], port: number, onError: (error: Error) => void): void {
-    const names = keys.map(key => `tutti-${key}-${port}-${process.pid}`)
+  register(keys: readonly string[], { address, port }: Endpoint, onError: (error: Error) => void): void {
+    const names = keys.map(key => `tutti-${key}-${process.pid}-${port}-${address}`)
     for (const [name, socket] of this.#sockets) if (!names.includes(name) && this.#sockets.delete(name)) socket.close()
     // Without `exclusive`, the primary of a cluster would own the socket.
     const listen = (name: string): Server =>
@@ -39,9 +40,9 @@ export class NodeHost implements HostPort {
   }
 
   residents(keys: readonly string[]): Resident[] {
-    return [...this.#names.list().matchAll(/tutti-([0-9a-f]+)-(\d+)-(\d+)/g)]
+    return [...this.#names.list().matchAll(/tutti-([0-9a-f]+)-(\d+)-(\d+)-([^\s,@]+)/g)]
       .filter(([, key]) => keys.includes(key))
-      .map(([, , port, pid]) => ({ port: Number(port), pid: Number(pid) }))
+      .map(([, , pid, port, address]) => ({ endpoint: { address, port: Number(port) }, pid: Number(pid) }))
       .filter(({ pid }) => !this.#names.outlivesProcess || exists(pid))
   }
 }
