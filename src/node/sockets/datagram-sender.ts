@@ -6,7 +6,7 @@ import { TRAIN_BYTES_MAX } from '../../wire/limits.js'
 import { type InterfaceAddress, scoped } from '../addresses/interfaces.js'
 import { RUNTIME } from '../process/runtime.js'
 import { FanOut, type SocketAddress } from './fan-out.js'
-import { MSG_DONTWAIT, type NativeSocket, sockaddr } from './native-socket.js'
+import { MSG_DONTWAIT, type NativeSocket, sockaddr, sourceControl } from './native-socket.js'
 
 /** Errors by which the system refuses to cut trains: no checksum offload, or an MTU smaller than a packet. */
 const TRAIN_REFUSED = new Set(['EIO', 'EINVAL', 'EMSGSIZE', 'EOPNOTSUPP', 'ENOTSUP'])
@@ -24,6 +24,8 @@ const localBytesMax = (): number => (['linux', 'win32'].includes(process.platfor
 interface NativeDestination extends SocketAddress {
   /** Until then the trains to this destination are cut here; 0: the system cuts them. */
   refusedUntilMs: number
+  /** Sends to this destination alone, if it has a control message. */
+  alone?: FanOut<NativeDestination>
 }
 
 const isRefused = ({ refusedUntilMs }: NativeDestination): boolean =>
@@ -138,9 +140,12 @@ export class DatagramSender {
   /** Returns the code of the system's error, if it did not accept the datagram. */
   #sendOne(bytes: Uint8Array, offset: number, length: number, to: Endpoint): string | undefined {
     const { libc, fd } = this.#native!
-    const { bytes: address, pointer } = this.#destination(to)
-    if (libc.sendto(fd, this.#addressOf(bytes) + offset, length, MSG_DONTWAIT, pointer, address.length) < 0)
-      return getSystemErrorName(-libc.errno())
+    const { bytes: address, pointer, alone } = this.#destination(to)
+    const from = this.#addressOf(bytes) + offset
+    const isSent = alone
+      ? alone.send(from, length) > 0
+      : libc.sendto(fd, from, length, MSG_DONTWAIT, pointer, address.length) >= 0
+    if (!isSent) return getSystemErrorName(-libc.errno())
     this.sent++
     return undefined
   }
@@ -238,7 +243,11 @@ export class DatagramSender {
     const { libc } = this.#native!
     const { family, scopeId } = this.#at
     const bytes = sockaddr(libc, { family, address: to.address, port: to.port, scopeId })
-    const destination = { bytes, pointer: libc.addressOf(bytes), refusedUntilMs: 0 }
+    // Once the host has lost its address, an IPv4 socket fails. An IPv6 socket would send these datagrams to the router.
+    const isOwn = family === 6 && to.address === scoped(this.#at.address, this.#at)
+    const control = isOwn && libc.sendmmsg ? sourceControl(libc, to.address) : undefined
+    const destination: NativeDestination = { bytes, pointer: libc.addressOf(bytes), control, refusedUntilMs: 0 }
+    if (control) destination.alone = new FanOut(this.#native!, [destination])
     this.#destinations.set(to, destination)
     return destination
   }

@@ -23,6 +23,9 @@ const IPPROTO_IPV6 = 41
 const IPV6_MULTICAST_HOPS = 18
 const IPV6_V6ONLY = 26
 const IPV6_MULTICAST_ALL = 29
+const IPV6_PKTINFO = 50
+/** An address, and the index of an interface. */
+const PKTINFO_BYTES = 20
 const SOL_UDP = 17
 const UDP_SEGMENT = 103
 const UDP_GRO = 104
@@ -255,6 +258,18 @@ export function sockaddr(libc: Libc, to: NativeAddress): Uint8Array {
   view.setUint16(2, to.port)
   out.set(binary(libc, to), to.family === 6 ? 8 : 4)
   if (to.family === 6) view.setUint32(24, to.scopeId, LITTLE)
+  return out
+}
+
+/** A control message that names the IPv6 source of a datagram. The send then fails unless the host has that address. */
+export function sourceControl(libc: Libc, address: string): Uint8Array {
+  const { pointerBytes } = libc
+  const out = new Uint8Array(new ArrayBuffer(pointerBytes + 8 + PKTINFO_BYTES))
+  const view = new DataView(out.buffer)
+  view.setUint32(LITTLE ? 0 : pointerBytes - 4, out.length, LITTLE)
+  view.setInt32(pointerBytes, IPPROTO_IPV6, LITTLE)
+  view.setInt32(pointerBytes + 4, IPV6_PKTINFO, LITTLE)
+  out.set(binary(libc, { family: 6, address }), pointerBytes + 8)
   return out
 }
 

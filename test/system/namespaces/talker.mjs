@@ -1,9 +1,8 @@
 // A member of the group `shop` that keeps sending to all members and to each one. It prints its views, its count of
-// packets from other hosts, and whom it hears in each view. Argument: JSON with the options of `join`, and `entry` for
-// the URL of another release. If `join` rejects, it tries again with the options in `next`.
-const { entry = 'tutti', next, ...options } = JSON.parse(process.argv[2])
+// packets from other hosts, and whom it hears in each view. Argument: JSON with the options of `join`, `sendMs`, and
+// `entry` for the URL of another release. If `join` rejects, it tries again with the options in `next`.
+const { entry = 'tutti', next, sendMs = 10, ...options } = JSON.parse(process.argv[2])
 const { join } = await import(entry)
-const SEND_MS = 10
 
 const enter = more => join('shop', { ...(!options.byzantine && { failureTimeoutMs: 20_000 }), ...options, ...more })
 const group = await enter().catch(error => {
@@ -29,4 +28,4 @@ setInterval(() => {
   // Sends fail while the member is excluded, which some tests bring about.
   group.send('x'.repeat(3_000)).catch(() => {})
   for (const { name } of group.view.members) if (name !== group.self.name) group.tell(name, 'y').catch(() => {})
-}, SEND_MS)
+}, sendMs)
