@@ -122,6 +122,15 @@ test('a rotated guard is no damage, and is written again', async () => {
   expect([...host.disk.files.keys()].filter(hasFormerName)).toEqual([])
 })
 
+test.each([undefined, new Uint8Array()])('a running log writes a deleted or emptied guard again (%o)', async rest => {
+  const { host, log, losses } = await formerLog()
+  log.migrate()
+  await host.sim.run(10_000)
+  replaceFile(host.disk, GUARD, rest)
+  await host.sim.run(10_000)
+  expect([decodeFileHeader(guardOf(host) ?? new Uint8Array())?.version, losses]).toEqual([9, []])
+})
+
 test('servers migrate only once all of them are present, because an absent one may run the previous release', async () => {
   const site = new Site(FORMS.logs, 1)
   await site.open()
