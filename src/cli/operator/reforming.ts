@@ -98,7 +98,8 @@ function byMerit(a: Survivor, b: Survivor): number {
     isOutdated(a) - isOutdated(b) ||
     isPartial(a) - isPartial(b) ||
     compareHistories(b, a) ||
-    isWitness(a) - isWitness(b)
+    isWitness(a) - isWitness(b) ||
+    (a.place?.rank ?? 0) - (b.place?.rank ?? 0)
   )
 }
 
@@ -118,7 +119,9 @@ function noFounder(group: string, reports: readonly MemberReport[], from: string
   const considered = reports.filter(({ name }) => from === undefined || name === from)
   if (considered.length === 0) return new TuttiError('ERR_TUTTI_NOT_MEMBER', `no member '${from}' of ${group} answers`)
   const names = considered.map(({ name }) => name).join(', ')
-  const remedy = 'start a member that has been a voter, or restore a backup'
+  const remedy =
+    'start a member that has been a voter, or restore a backup. ' +
+    'A group without logs begins empty once you have replaced its missing servers'
   return new TuttiError(
     'ERR_TUTTI_STATE',
     `${group} cannot continue from ${names}, with none of the group's state: ${remedy}`,

@@ -37,10 +37,14 @@ function historyOf(
   }
   if (lineage === null || !decisions.wasFullMember) return null
   // The state of a member that rejoins is older than that of any view.
-  const isCurrent = installed?.view.expect === 0 && self.state !== 'awaited'
+  const isCurrent = installed !== null && continuesHistory(installed.view) && self.state !== 'awaited'
   const [view, index] = isCurrent ? [installed.view.id, installed.streams.index] : [0, 0]
   return { lineage, era: 0, view, index, isLogged: false }
 }
+
+/** A lineage of survivors has the group's history, although it is provisional until all servers are back. */
+const continuesHistory = (view: AgreedView): boolean =>
+  view.expect === 0 || (awaitsFounders(view) && view.ancestors !== undefined)
 
 /** The lineage is provisional, so no application has relied on it. */
 const isUnused = ({ expect, logged }: AgreedView, index: number): boolean => expect > 0 && !(logged && index > 0)
