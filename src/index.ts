@@ -49,6 +49,7 @@ async function joinOnThisHost(checked: CheckedOptions, options: JoinOptions): Pr
     group: checked.group,
     interface: checked.interface,
     hasPeers: checked.peers !== undefined,
+    isSecretUnset: 'secret' in options,
     warn: problem => warn(checked, 'TUTTI_OTHER_HOST', problem),
   })
   const { rejection } = guard

@@ -82,7 +82,7 @@ export function joinOptionsOf(flags: MemberFlags): JoinOptions {
 export function networkOptionsOf(flags: NetworkFlags): ObserverOptions {
   const { address, port, peers, plaintext } = flags
   const secret = flags.secret === false ? false : readSecrets(flags.secretFile)
-  return { interface: flags.interface, address, port, peers, secret, plaintext }
+  return { interface: flags.interface, address, port, peers, plaintext, ...(secret !== undefined && { secret }) }
 }
 
 /** For the commands whose purpose is to meet whoever is on the network. */

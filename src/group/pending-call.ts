@@ -106,7 +106,7 @@ function tooFewFounders(call: Waiting['call'], view: AgreedView, context: Member
   const hasPast = view.ancestors !== undefined || context.engine.crashTolerant!.standing.history !== null
   const instead = hasPast
     ? 'If they are gone for good, run `tutti reform`, or call reform() at a member that is still running'
-    : `To begin with fewer, lower \`servers\`, or pass quorumMin: ${(servers! >> 1) + 1} to accept that risk`
+    : `To begin with fewer, at the risk of losing that data, pass quorumMin: ${(servers! >> 1) + 1}, or lower \`servers\``
   const remedy =
     `only ${headcount(view)} of ${servers} \`servers\` are present. Without logs, a group that starts or has lost its ` +
     `majority needs all of them, because a missing one may have newer data. Start or reconnect the other servers. ` +

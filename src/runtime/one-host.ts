@@ -73,8 +73,8 @@ export class OneHost {
     if (this.isStrict || this.#elder === undefined || !this.isUnsized) return undefined
     const { name, endpoint } = this.#elder
     return optionError(
-      `${what} needs the option \`servers\`, because the group has a voter on another host (${name} at ` +
-        `${endpoint.address}). Without it, two hosts could commit different writes, or hold the same lock. ` +
+      `${what} needs the option \`servers\`, because this member has met a voter on another host ` +
+        `(${name} at ${endpoint.address}). Without it, two hosts could commit different writes, or hold the same lock. ` +
         'Choose the processes that vote, and pass their number at each of them, such as `servers: 3` (--servers 3). ' +
         'It takes three to survive the loss of one. Pass voter: false (--client) at all other members. ' +
         'To accept that risk instead, pass quorumMin: 1 (--quorum-min 1)',

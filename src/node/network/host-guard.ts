@@ -14,12 +14,17 @@ import { OwnAddresses } from '../addresses/own-addresses.js'
 const REPORTED_HOSTS_MAX = 16
 
 const PASSING =
-  "at every member, such as `secret: fs.readFileSync('secret')` (the tutti command takes --secret-file secret)"
-const SPANNING =
-  'To span hosts, create a secret with `npx --no -- tutti key --secret > secret`, and pass the same one ' +
-  `${PASSING}. To let anybody on the network read and join the group, pass \`secret: false\` (--no-secret)`
+  'at every member: write `secret: process.env.TUTTI_SECRET`, and start it with TUTTI_SECRET=$(cat secret) ' +
+  '(the tutti command takes --secret-file secret)'
+const ENCRYPTING = `create a secret with \`npx --no -- tutti key --secret > secret\`, and pass the same one ${PASSING}`
+const RUNNING_OPEN = 'anybody on the network read and join the group'
+const SPANNING = `To span hosts, ${ENCRYPTING}. To let ${RUNNING_OPEN}, pass \`secret: false\` (--no-secret)`
 /** A new secret would overwrite the one that the user has just copied. */
 const JOINING_SEALED = `To join that group, pass its secret ${PASSING}`
+/** With a secret at this member alone, it would found a second group. */
+const JOINING_OPEN =
+  `To join that group, pass \`secret: false\` (--no-secret), which lets ${RUNNING_OPEN}. ` +
+  `To encrypt it instead, ${ENCRYPTING}`
 const STAYING_APART =
   "To stay apart, pass `interface: '127.0.0.1'` (--interface 127.0.0.1) at every member of this host"
 const STAYING_APART_WITH_PEERS = 'To stay apart, list only 127.0.0.1 in `peers` (--peers)'
@@ -28,6 +33,8 @@ export interface HostGuardOptions {
   readonly group: string
   readonly interface: string | undefined
   readonly hasPeers: boolean
+  /** The options name `secret`, but it is undefined. */
+  readonly isSecretUnset: boolean
   /** Called once for each host of the group that the running member has found. */
   readonly warn: (problem: string) => void
 }
@@ -96,7 +103,8 @@ export class HostGuard {
     if (this.#mayReport(address) && !this.#isOfObserver(datagram, from)) {
       const problem = `the group ${this.#options.group} is also used on ${address}`
       if (isSealed(datagram, 0)) this.#report(address, `${problem}, with a secret`, JOINING_SEALED)
-      else this.#report(address, problem)
+      else if (isRefusal(datagram) || Buffer.compare(datagram, this.knock) === 0) this.#report(address, problem)
+      else this.#report(address, `${problem}, unencrypted`, JOINING_OPEN)
     }
     // An answer to an answer would never end.
     return !isRefusal(datagram) && !(isSealed(datagram, 0) && kindOf(datagram, 0) === NOTICE)
@@ -119,7 +127,8 @@ export class HostGuard {
     if (!this.#mayReport(address) || !this.#own.isForeign(address)) return
     this.#reported.add(address)
     const apart = this.#options.hasPeers ? STAYING_APART_WITH_PEERS : STAYING_APART
-    const text = `${problem}. Without a secret, a group stays on one host. ${remedy}. ${apart}`
+    const unset = this.#options.isSecretUnset ? ' The option `secret` is undefined: is its variable unset?' : ''
+    const text = `${problem}.${unset} Without a secret, a group stays on one host. ${remedy}. ${apart}`
     if (this.#isJoining) this.#rejection.abort(optionError(text))
     else this.#options.warn(text)
   }

@@ -3,6 +3,7 @@ import { type JoinOptions, openGroup } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { planReform, reformGroup } from '../../../src/cli/operator/reforming.js'
+import { historyText } from '../../../src/cli/operator/reports.js'
 import { OperatedWorld } from '../../setup/operated-world.js'
 import { World } from '../../setup/world.js'
 import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
@@ -193,7 +194,7 @@ describe('a first start with two of three servers', () => {
     const world = await new Servers().boot('ab')
     expect(await world.write('a', 'first')).toBe(false)
     expect(world.waits.a).toMatchObject({ call: 'join', reason: 'members' })
-    expect(world.waits.a.remedy).toMatch(/^only 2 of 3 `servers`.*lower `servers`, or pass quorumMin: 2/)
+    expect(world.waits.a.remedy).toMatch(/^only 2 of 3 `servers`.*risk of losing.*quorumMin: 2, or lower `servers`/)
     expect(world.waits.a.remedy).not.toContain('reform')
     await world.boot('c')
     expect(world.committed).toEqual(['first'])
@@ -236,6 +237,23 @@ describe.each(['map', 'state'] as const)('a group with a %s that has lost its ma
     world.groups.c.reform()
     expect(await world.outcome('ac')).toEqual(Array(2).fill('first,second'))
   })
+})
+
+test('`tutti reform` prefers the survivor to a server that has restarted beside it', async () => {
+  const world = new OperatedWorld()
+  const options = { log: undefined, servers: 3 }
+  const [a] = await Promise.all([...'abc'].map(name => world.spawn(name, options)))
+  await world.until(a.group.send('kept', { safe: true }))
+  await world.run(500)
+  for (const name of 'ab') world.crash(name)
+  await world.run(2_000)
+  const restarting = world.spawn('b', options)
+  await world.run(2_000)
+  const operator = await world.operator()
+  const plan = await world.until(planReform(operator))
+  expect([plan.founder.name, historyText(plan.founder), plan.ahead]).toEqual(['c', expect.stringMatching(/^view/), []])
+  await world.until(reformGroup(operator, plan))
+  await world.until((await restarting).group.send('new', { safe: true }))
 })
 
 test('`tutti reform` continues such a group', async () => {

@@ -22,6 +22,8 @@ const isPossible = whyNoNamespaces() === undefined
 const SECRET = 'the secret of a test'
 const [KNOCK, REFUSAL] = [knockOf, refusalOf].map(of => Buffer.from(of('shop')).toString('hex'))
 const REJECTED = /rejected ERR_TUTTI_OPTION .*tutti key --secret.*`secret: false`.*To stay apart/
+const NEEDS_OPEN =
+  /rejected ERR_TUTTI_OPTION .*To join that group, pass `secret: false`.*tutti key --secret.*To stay apart/
 const NEEDS_THEIRS = /rejected ERR_TUTTI_OPTION .*one host\. To join that group, pass its secret.*To stay apart/
 
 function twoHosts(): { lan: Lan; first: Namespace; second: Namespace } {
@@ -73,7 +75,7 @@ describe.runIf(isPossible)('nothing but knocks leaves the host (root)', () => {
     const b = talker(first, { name: 'b', ...family.options }, ...flags)
     await Promise.all([shows(a, 'hears b'), shows(b, 'hears a')])
 
-    /** The members are paused, because a packet may pass in the 10 ms after an IPv6 address has gone. */
+    /** The members are paused, because without koffi a packet may pass in the 10 ms after an IPv6 address has gone. */
     function changeAddress(): void {
       for (const { child } of [a, b]) child.kill('SIGSTOP')
       first.sh('sleep 0.05', `ip address delete ${family.cidrOf(1)} dev eth0`)
@@ -98,12 +100,34 @@ describe.runIf(isPossible)('nothing but knocks leaves the host (root)', () => {
     expect(captured().map(hex => (hex === KNOCK ? 'knock' : hex.slice(0, 64)))).toEqual(['knock'])
     expect(a.output() + b.output()).not.toContain('TUTTI_OTHER_HOST')
   })
+
+  test.each([
+    ['IPv4', IPV4],
+    ['IPv6', IPV6],
+  ])('while the address changes under busy members, with %s', async (_, { options, cidrOf, router }) => {
+    const { lan, first } = twoHosts()
+    const configure = (n: number) =>
+      first.sh(`ip address replace ${cidrOf(n)} dev eth0`, `ip route replace default via ${router}`)
+    lan.switch.sh('ip address add fd77::fe/64 dev br0 nodad')
+    configure(1)
+    first.sh(`ip neighbour replace ${router} lladdr 02:00:00:00:00:fe dev eth0`)
+    const captured = await captureFirst(lan)
+    const [a, b] = ['a', 'b'].map(name => talker(first, { name, sendMs: 1, ...options }))
+    for (const n of [1, 11, 21]) {
+      await Promise.all([shows(a, 'view of 2'), shows(b, 'view of 2')])
+      await Promise.all([showsAgain(a, 'hears b'), showsAgain(b, 'hears a')])
+      first.sh(`ip address delete ${cidrOf(n)} dev eth0`, 'sleep 0.2')
+      configure(n + 10)
+      await delay(2_200)
+    }
+    expect(captured().map(hex => (hex === KNOCK ? 'knock' : hex.slice(0, 64)))).toEqual(['knock'])
+  })
 })
 
 describe.runIf(isPossible)('a joiner without a secret (root)', () => {
   test.each([
     ['stays on its host', {}, 'also used on 10.77.0.1.', REJECTED],
-    ['is open', { secret: false }, 'also used on 10.77.0.1.', REJECTED],
+    ['is open', { secret: false }, 'also used on 10.77.0.1, unencrypted.', NEEDS_OPEN],
     ['has a secret', { secret: SECRET }, 'also used on 10.77.0.1, with a secret.', NEEDS_THEIRS],
   ])('is rejected if the group on another host %s, and can stay apart', async (_, options, problem, advice) => {
     const { first, second } = twoHosts()
@@ -120,7 +144,15 @@ describe.runIf(isPossible)('a joiner without a secret (root)', () => {
     const server = (name: string) => ({ name, servers: 2, log: { dir: temporaryDirectory() } })
     await shows(talker(first, { ...server('a'), secret }), 'TUTTI_WAITING')
     const joiner = await shows(talker(second, { ...server('b'), next: { secret } }), 'hears a')
-    expect(joiner.output()).toMatch(secret ? NEEDS_THEIRS : REJECTED)
+    expect(joiner.output()).toMatch(secret ? NEEDS_THEIRS : NEEDS_OPEN)
+  })
+
+  test('is told that its option `secret` is undefined, which a command never is', async () => {
+    const { first } = twoHosts()
+    const program = `(await import('tutti')).join('shop', { peers: '10.77.0.2', secret: process.env.NOT_SET })`
+    await shows(start(first, [process.execPath, '--input-type=module', '-e', program]), '`secret` is undefined')
+    const command = await shows(start(first, [...TUTTI, 'pipe', 'shop', '--peers', '10.77.0.2']), 'To stay apart')
+    expect(command.output()).not.toContain('undefined')
   })
 
   test('is rejected if `peers` has another host, to which it sends nothing', async () => {
@@ -265,7 +297,7 @@ describe.runIf(isPossible && hasRelease())('a rolling upgrade from the previous 
       members[i].child.kill('SIGTERM')
       expect(await members[i].code).toBe(0)
       members[i] = await shows(server(i, isSpread ? { next: { secret: false } } : {}), 'view of 3')
-      expect(REJECTED.test(members[i].output())).toBe(isSpread)
+      expect([REJECTED, NEEDS_OPEN].some(error => error.test(members[i].output()))).toBe(isSpread)
       for (const member of members) await showsAgain(member, /(hears .*){3}/s)
     }
     for (const { output } of isSpread ? [] : members) expect(output()).not.toContain('TUTTI_OTHER_HOST')
