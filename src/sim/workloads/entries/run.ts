@@ -66,6 +66,11 @@ class EntriesRun {
           when: !this.#hasLogs,
           because: 'the checkers expect the map to survive, but it ends with the last of its copies',
         },
+        {
+          faults: ['rejecting firewall'],
+          when: !this.#hasLogs && options.votersMax !== undefined,
+          because: 'misled survivors make a second quorum with their followers, and the merge discards its writes',
+        },
       ],
     })
   }
