@@ -3,8 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 
-// `quorumMin: 1` accepts that retained prices may be lost when two groups merge, because new prices follow soon.
-const group = await join('market', { quorumMin: 1, leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
+const group = await join('market', { leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
 const bus = new TopicBus(group)
 const prices = new Map(process.argv.slice(2).map(symbol => [symbol, 100]))
 

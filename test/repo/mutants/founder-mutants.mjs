@@ -1,5 +1,6 @@
 const FOUNDERS = ['test/protocol/scenarios/founders.test.ts']
 const ONE_HOST = ['test/group/one-host.test.ts']
+const STOPPED = ['test/node/stopped-process.test.ts']
 const AGREEMENT = 'src/protocol/membership/agreement'
 const DIRECTORY = 'src/services/replica/directory'
 
@@ -65,5 +66,19 @@ export const founderMutants = [
     `${DIRECTORY}/directory-locator.ts`,
     '&& this.#pollNeighbours())',
     '&& false)',
+  ),
+  mutant(
+    STOPPED,
+    'a stopped process on another port of `peers` is overlooked',
+    'src/runtime/neighbours.ts',
+    '(driver.peerContacts ?? [])',
+    '[]',
+  ),
+  mutant(
+    STOPPED,
+    'a stopped process at a former address is overlooked',
+    'src/runtime/neighbours.ts',
+    ', [options.interface, peers]]',
+    ']',
   ),
 ]
