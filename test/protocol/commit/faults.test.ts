@@ -51,6 +51,15 @@ test('a participant does not act on a vote that only it has (T1)', { tags: 'slow
   }
 })
 
+test('a part whose commit has thrown is reported as lost if all crash before the retry', { tags: 'slow' }, async () => {
+  const { sim, hosts, a, who, until, recover } = await bank()
+  a.call({ a: {}, b: {}, c: { fault: 'fails once' } })
+  await until('committed', 'ab')
+  await sim.run(10)
+  for (const host of hosts) host.crash()
+  expect([await recover(), who('lost')]).toEqual([[], 'c'])
+})
+
 test.each(PROTOCOLS)(
   '%s: an outcome that one member has acted on survives a power cut of all (T1)',
   { tags: 'slow' },

@@ -184,8 +184,11 @@ export class ResourceHost implements Application {
       const part = this.#parts.get(id)
       if (part?.finishMs) await sim.sleep(part.finishMs)
       if (!process.isRunning) return never()
+      if (part?.fault === 'fails once') {
+        this.#parts.set(id, { call: part.call })
+        throw INJECTED
+      }
       this.#parts.delete(id)
-      if (part?.fault === 'fails once') throw INJECTED
       if (outcome === 'aborted') this.#tombstones.add(id)
       this.note({ type: outcome, id })
     }
