@@ -185,7 +185,10 @@ function blocked(call: Waiting['call'], context: MemberContext, transfer: Transf
         `Start or reconnect ${listed(members)}`
       return { call, reason: 'no-quorum', members, remedy }
     }
-    const last = `If there is no such member, stop this process and run \`tutti log ${options.log.dir} --reform\``
+    const last =
+      journal?.persisted.last === undefined
+        ? 'If there is no such member, run `tutti log DIR --reform` on the log of a stopped one. This log is empty'
+        : `If there is no such member, stop this process and run \`tutti log ${options.log.dir} --reform\``
     return {
       call,
       reason: 'no-quorum',

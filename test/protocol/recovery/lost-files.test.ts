@@ -8,6 +8,7 @@ import { describe, expect, test } from 'vitest'
 import { logFilesOf, replaceFile } from '../../../src/sim/damage.js'
 import { FORMS, type Form } from '../../contract/forms.js'
 import { Site } from '../../contract/site.js'
+import { LoggedWorld } from '../../setup/logged-world.js'
 import { SOAK } from '../../tier.js'
 import { allowWarnings, warningsOf } from '../../warnings/warnings.js'
 
@@ -247,4 +248,21 @@ test.each([true, false])('a server that was cut off knows the states that it has
   shop.erase('c')
   await shop.run(2_100)
   expect(shop.diskFaults).toEqual([null, null, hasMissed ? 'damaged' : null])
+})
+
+test('a server whose log is empty does not advise a re-form from that log', async () => {
+  const world = new LoggedWorld()
+  const [a] = await Promise.all([...'abc'].map(name => world.spawn(name, { servers: 3 })))
+  await world.confirm(a, 'first')
+  world.cutPower('a', 'b', 'c')
+  const remedies: Record<string, string> = {}
+  const restart = (name: string, dir: string) =>
+    world.spawn(name, { servers: 3, log: { dir }, waiting: ({ remedy }) => (remedies[name] = remedy) })
+  const waiting = [restart('b', 'log'), restart('c', 'empty')]
+  await world.run(5_000)
+  expect(remedies).toEqual({
+    b: expect.stringContaining('`tutti log log --reform`'),
+    c: expect.stringContaining('`tutti log DIR --reform` on the log of a stopped one'),
+  })
+  await Promise.all([restart('a', 'log'), ...waiting])
 })
