@@ -243,7 +243,7 @@ export class DatagramSender {
     const { libc } = this.#native!
     const { family, scopeId } = this.#at
     const bytes = sockaddr(libc, { family, address: to.address, port: to.port, scopeId })
-    // Once the host has lost its address, an IPv4 socket fails. An IPv6 socket would send these datagrams to the router.
+    // Once the host has lost its address, an IPv4 socket fails. An IPv6 socket would send these to the router.
     const isOwn = family === 6 && to.address === scoped(this.#at.address, this.#at)
     const control = isOwn && libc.sendmmsg ? sourceControl(libc, to.address) : undefined
     const destination: NativeDestination = { bytes, pointer: libc.addressOf(bytes), control, refusedUntilMs: 0 }

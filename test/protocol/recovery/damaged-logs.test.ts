@@ -207,9 +207,11 @@ describe('in a running server', { tags: 'slow' }, () => {
     const map = await world.openMap(c)
     await world.until(map.set('apples', 1))
     await world.fill(a, 60)
-    // That segment has messages, so the checkpoint reads it to compute the map.
-    for (const name of 'ab')
-      damageFile(world.disk(name, 'log'), logFilesOf(world.disk(name, 'log')).at(-2)!, 'corrupted', 0.6)
+    // The largest closed segment has messages, so the checkpoint reads it to compute the map.
+    for (const name of 'ab') {
+      const [[largest]] = [...filesOf(world, name)].slice(1, -1).sort(([, x], [, y]) => y.length - x.length)
+      damageFile(world.disk(name, 'log'), largest, 'corrupted', 0.6)
+    }
     world.impair({ delayMs: [20, 20] })
     await world.until(Promise.allSettled([a, b].map(({ group }) => group.checkpoint())))
     await world.run(5_000)
