@@ -23,7 +23,7 @@ export async function readPersistentState(
   if (state !== undefined) persisted.begin(state.header, state.number)
   const gap = persisted.gapBeside(state?.header)
   if (gap !== undefined) {
-    const problem = `The log in ${dir} lacks the messages ${gap.join(' to ')}: a checkpoint or a segment is missing or outdated.`
+    const problem = `The log in ${dir} lacks the messages ${gap.join(' to ')}: a .state file or a segment is missing or outdated.`
     throw new TuttiError('ERR_TUTTI_LOG_CORRUPT', `${problem} ${damageRemedy(dir)}`)
   }
   // Reading a block checks it.
