@@ -130,6 +130,7 @@ export class Dispatcher {
   /** Returns the other events. */
   #discardMulticasts(batch: readonly DeliveredEvent[]): DeliveredEvent[] {
     const others: DeliveredEvent[] = []
+    this.#events.feedTaps(batch)
     for (let i = 0; i < batch.length; i++) {
       const event = batch[i]
       if (event.type === 'messages') this.#context.unread.consume(event)

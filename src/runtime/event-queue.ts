@@ -18,6 +18,11 @@ import type { Discarder } from './unread/discarder.js'
 const SEQUENCE = new Set<string | symbol>(['view', 'message', 'batch', 'told', 'excluded', 'merged', 'recovered'])
 /** How long messages wait for a 'message' or 'batch' listener after the first listener for any of these events. */
 const LISTENER_WAIT_MS = 1_000
+/** Messages that must not be dropped are reported when they have waited this long for such a listener. */
+const LISTENER_OVERDUE_MS = 10_000
+
+/** Gets the messages to the group or the channel in their order, whoever reads them and however far behind that is. */
+export type Tap = (delivery: Delivery) => void
 
 /** A callback at a position in the queue. The application does not see it. */
 interface Mark {
@@ -48,6 +53,8 @@ export interface EventQueueOutlet {
   emitMessage(message: Message<'message'> | Message<'told'>): void
   /** Messages are dropped, because there is no listener for them. */
   onDrop(): void
+  /** Messages have waited for a listener for that long. */
+  onOverdue(ms: number): void
   /** See `UnreadMonitor.onBehind`. */
   onBehind(loop: Reader): void
   now(): number
@@ -65,6 +72,8 @@ export interface EventQueueOutlet {
 export class EventQueue {
   #held: (DeliveredEvent | Mark | Source)[] = []
   #head = 0
+  /** Number of the sources among the held events. */
+  #sources = 0
   /** Reads the first delivery, if the application has read only a part of it. */
   #partReader: Pick<MessageReader, 'left' | 'next'> | null = null
   #hasBegun = false
@@ -74,9 +83,13 @@ export class EventQueue {
   #isFounder = false
   /**
    * Without a listener, messages 'wait' for the first one, and then 'drop' with a warning. After that warning
-   * ('dropped'), or once there has been a listener ('wanted'), they are dropped silently.
+   * ('dropped'), or once there has been a listener ('wanted'), they are dropped silently. Messages that build a state
+   * are always 'kept' for a listener.
    */
-  #messages: 'wait' | 'wanted' | 'drop' | 'dropped' = 'wait'
+  #messages: 'wait' | 'wanted' | 'drop' | 'dropped' | 'kept'
+  /** Set from when kept messages find no listener until one is added. */
+  #overdueAlarm: (() => void) | undefined
+  #taps: readonly Tap[] = []
   #isIterated = false
   #isFlushing = false
   #isPulling = false
@@ -94,12 +107,37 @@ export class EventQueue {
   discarder: Discarder | null = null
   readonly #outlet: EventQueueOutlet
 
-  constructor(outlet: EventQueueOutlet) {
+  /** @param buildsState  a dropped message would be missing from the application's snapshots for good */
+  constructor(outlet: EventQueueOutlet, buildsState: boolean) {
     this.#outlet = outlet
+    this.#messages = buildsState ? 'kept' : 'wait'
+  }
+
+  get hasTaps(): boolean {
+    return this.#taps.length > 0
+  }
+
+  /**
+   * Adds a tap, which begins with the unread messages. It counts as a listener, unless the messages build a state.
+   * @returns a function that removes it
+   */
+  tap(tap: Tap): () => void {
+    this.#taps = [...this.#taps, tap]
+    feed([tap], this.#held, this.#head)
+    this.onListenerAdded(this.#messages === 'kept' ? 'view' : 'message')
+    return () => {
+      this.#taps = this.#taps.filter(other => other !== tap)
+    }
+  }
+
+  /** Passes events to the taps. Behind a source, they have to wait until `#pull` has reached its end. */
+  feedTaps(batch: readonly DeliveredEvent[]): void {
+    if (this.hasTaps && this.#sources === 0) feed(this.#taps, batch, 0)
   }
 
   /** Adds events. The caller does not use the array again. */
   push(batch: DeliveredEvent[]): void {
+    this.feedTaps(batch)
     if (this.loop !== undefined && !this.hasUnreadMessages) this.#outlet.onBehind(this.loop)
     if (this.#hasBegun && this.#head === this.#held.length) {
       this.#held = batch
@@ -128,6 +166,7 @@ export class EventQueue {
   /** Appends a `Source`. */
   source(read: () => Promise<DeliveredEvent[] | null>): void {
     this.#held.push({ type: 'source', read })
+    this.#sources++
   }
 
   /** Reads more events of the source that is at the front of the queue. */
@@ -140,6 +179,8 @@ export class EventQueue {
       if (at < 0) return
       if (this.loop !== undefined && !this.hasUnreadMessages) this.#outlet.onBehind(this.loop)
       this.#held.splice(at, batch === null ? 1 : 0, ...(batch ?? []))
+      if (batch === null) this.#sources--
+      if (this.hasTaps) feed(this.#taps, this.#held, at)
       this.flush()
     })
   }
@@ -172,6 +213,7 @@ export class EventQueue {
     for (const event of this.#held) if (event instanceof Delivery) this.#outlet.consume(event)
     this.#held = []
     this.#head = 0
+    this.#sources = 0
     this.#partReader = null
   }
 
@@ -187,10 +229,11 @@ export class EventQueue {
 
   onListenerAdded(name: string | symbol): void {
     const isForMessages = name === 'message' || name === 'batch'
-    if (!SEQUENCE.has(name) || (this.#hasListener && !(isForMessages && this.#messages === 'wait'))) return
+    if (!SEQUENCE.has(name) || (this.#hasListener && !(isForMessages && this.#awaitsListener))) return
     const isFirst = !this.#hasListener
     this.#hasListener = true
-    if (isForMessages) this.#messages = 'wanted'
+    if (isForMessages) this.#overdueAlarm = undefined
+    if (isForMessages && this.#messages !== 'kept') this.#messages = 'wanted'
     // Flush only after the code that adds this listener has run, because it may add more listeners.
     queueMicrotask(() => {
       if (isFirst && this.#messages === 'wait') this.#outlet.after(LISTENER_WAIT_MS, () => this.#stopWaiting())
@@ -202,6 +245,24 @@ export class EventQueue {
     if (this.#messages !== 'wait') return
     this.#messages = this.discarder === null ? 'drop' : 'dropped'
     this.flush()
+  }
+
+  /** Whether messages must wait, because they have no listener and may not be dropped. */
+  get #awaitsListener(): boolean {
+    if (this.#messages !== 'kept') return this.#messages === 'wait'
+    return !this.#outlet.takesMessages && !this.#outlet.takesBatches
+  }
+
+  #watchKept(): void {
+    if (this.#messages !== 'kept' || this.#overdueAlarm !== undefined) return
+    const taken = this.#taken
+    const alarm = (): void => {
+      if (this.#overdueAlarm !== alarm) return
+      if (this.#taken === taken) this.#outlet.onOverdue(LISTENER_OVERDUE_MS)
+      else this.#overdueAlarm = undefined
+    }
+    this.#overdueAlarm = alarm
+    this.#outlet.after(LISTENER_OVERDUE_MS, alarm)
   }
 
   /** Whether there is neither an iterator nor a listener that would take or drop messages. */
@@ -232,7 +293,10 @@ export class EventQueue {
     // A listener may begin to iterate.
     while (this.#hasListener && !this.#isIterated && this.#head < this.#held.length) {
       const next = this.#held[this.#head]
-      if (this.#messages === 'wait' && next.type === 'messages') break
+      if (next.type === 'messages' && this.#awaitsListener) {
+        this.#watchKept()
+        break
+      }
       if (next.type === 'source') {
         this.#pull(next)
         break
@@ -256,9 +320,10 @@ export class EventQueue {
     return this.#isIterated || this.#hasListener
   }
 
-  /** Whether events stay queued after `flush`: for an iterator, or for lack of any listener. */
+  /** Whether events stay queued after `flush`: for an iterator, or for lack of a listener. */
   get isHolding(): boolean {
-    return this.#hasBegun && (this.#isIterated || !this.#hasListener)
+    const lacksListener = !this.#hasListener || (this.#messages === 'kept' && this.#awaitsListener)
+    return this.#hasBegun && (this.#isIterated || lacksListener)
   }
 
   /** An iterator has yielded an event, and has not been asked for the next one. */
@@ -346,7 +411,7 @@ export class EventQueue {
       isCallback: false,
       get isBehind() {
         // A replay can take any time, and its messages stay in the log.
-        if (queue.loop !== this || queue.#held.some(event => event?.type === 'source')) return false
+        if (queue.loop !== this || queue.#sources > 0) return false
         return queue.#isHandlingMessage || queue.hasUnreadMessages
       },
       get unread() {
@@ -440,11 +505,13 @@ export class EventQueue {
     } else this.#emitRun(event)
   }
 
-  /** Calls the listeners for one message after another, until one of them begins to iterate. */
+  /** Calls the listeners for one message after another, until one of them begins to iterate, or none is left. */
   #emitEach(delivery: Delivery): void {
     while (!this.#isIterated && this.#held[this.#head] === delivery) {
       const message = this.#takeMessage(delivery)
-      if (message !== null) this.#outlet.emitMessage(message)
+      if (message === null) continue
+      this.#outlet.emitMessage(message)
+      if (this.#partReader?.left && this.#awaitsListener) break
     }
   }
 
@@ -489,6 +556,15 @@ export class EventQueue {
     }
     for (let i = this.#head; i < to; i++) this.#held[i] = undefined!
     this.#head = to
+  }
+}
+
+/** Passes the messages among `events` to the taps, from `from` up to the next source. */
+function feed(taps: readonly Tap[], events: readonly (DeliveredEvent | Mark | Source)[], from: number): void {
+  for (let i = from; i < events.length; i++) {
+    const event = events[i]
+    if (event.type === 'source') return
+    if (event.type === 'messages') for (const tap of taps) tap(event)
   }
 }
 

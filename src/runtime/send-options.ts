@@ -6,7 +6,10 @@ import { crashTolerantOnly } from './byzantine-options.js'
 import { checkFlag, checkOrder, checkSendOptions } from './options.js'
 
 export interface TellOptions {
-  /** Cancels the send while it waits for the window. Once the message is on its way, the signal has no effect. */
+  /**
+   * Cancels the send while it waits for the window. Once the message is on its way, the signal only ends the wait of a
+   * durable send, and the message may still be delivered.
+   */
   signal?: AbortSignal | undefined
 }
 
@@ -20,8 +23,8 @@ export interface SendOptions extends TellOptions {
    */
   safe?: boolean | undefined
   /**
-   * `send` resolves when a quorum has the message on disk, so that no crash of any members can undo it. Only in a group
-   * whose members keep logs.
+   * `send` resolves when a quorum has the message on disk, so that no crash of any members can undo it. It needs logs,
+   * and a channel also needs an export at this member. Default: true wherever it is possible.
    */
   durable?: boolean | undefined
 }

@@ -358,12 +358,13 @@ export const GUARANTEES: Row[] = [
     },
   },
   {
-    promise: 'A write survives a power cut of all hosts, and `send` accepts `durable: true`',
+    promise: 'A write or a message survives a power cut of all hosts, and `send` accepts `durable: true`',
     except: { default: NO_LOG, servers: NO_LOG },
     async play(site) {
       const [a] = await site.open()
       const [map] = await site.each(group => ReplicatedMap.open(group, 'stock'))
-      await site.until(Promise.all([a.send('paid', { durable: true }), map.set('pears', 7)]))
+      await site.until(Promise.all([a.send('ordered', { durable: true }), map.set('pears', 7)]))
+      await site.until(a.send('paid'))
       site.kill(site.form.apps, { losesPower: true })
       await site.until(site.boot(site.form.apps))
       const maps = await site.each(group => ReplicatedMap.open(group, 'stock'))

@@ -79,24 +79,62 @@ describe('an export', () => {
     expect(waits).toMatchObject([{ reason: 'callback', remedy: expect.stringContaining('the export to test') }])
   })
 
-  test('has each safe message in total order once, with its sender, and no other message', {
-    tags: 'slow',
-  }, async () => {
+  test('has each message once and in order, with its sender', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const all = received(groups[1])
     const exports = openAll(groups)
     for (let i = 0; i < 50; i++) {
-      for (const group of groups) {
-        void group.send(`${group.self.name}${i}`, SAFE)
-        void group.send('fifo', { safe: true })
-        void group.send('not safe', { order: 'total' })
-      }
+      for (const group of groups) void group.send(`${group.self.name}${i}`, SAFE)
       await sim.run(5)
     }
     await sim.runUntil(() => all.length === 150)
     await sim.until(Promise.all(exports.map(each => each.flush())))
     expect(stream.texts).toEqual(all)
     expect(stream.messages.every(({ from, data }) => Buffer.from(data).toString().startsWith(from))).toBe(true)
+  })
+
+  test.each(['group', 'channel'])('of a %s gets the messages that a loop reads, or has yet to read', async kind => {
+    const [group] = await membersOf(sim, ['a'])
+    const source = kind === 'group' ? group : group.channel('orders')
+    await sim.until(source.send('unread', SAFE))
+    const own = exportTo(source, stream)
+    const read: string[] = []
+    const reading = (async () => {
+      for await (const event of source) {
+        if (event.type === 'message' && read.push(event.text()) === 3) break
+        await sim.sleep(1_000)
+      }
+    })()
+    for (const text of ['apples', 'pears']) await sim.until(source.send(text, SAFE))
+    await sim.until(own.flush(), 500)
+    expect(stream.texts).toEqual(['unread', 'apples', 'pears'])
+    await sim.until(reading)
+    expect(read).toEqual(stream.texts)
+  })
+
+  test('gets the messages of a member with `receive: false`', async () => {
+    const group = await sim.join('orders', { name: 'a', servers: 1, receive: false })
+    const own = exportTo(group, stream)
+    await sim.until(group.send('apples', SAFE))
+    await sim.until(own.flush())
+    expect(stream.texts).toEqual(['apples'])
+  })
+
+  test('gets old and new messages in order while a slow loop replays the log', async () => {
+    const start = () => sim.join('orders', { name: 'a', servers: 1, log: { dir: 'a' } })
+    const texts = Array.from({ length: 30 }, (_, i) => `${i}`)
+    const before = (await start()).on('message', () => {})
+    for (const text of texts.slice(0, 15)) await sim.until(before.send(text))
+    sim.crash('a')
+    const group = await start()
+    const own = exportTo(group, stream)
+    void (async () => {
+      for await (const _ of group) await sim.sleep(50)
+    })()
+    for (const text of texts.slice(15)) await sim.until(group.send(text))
+    await sim.run(3_000)
+    await sim.until(own.flush())
+    expect(stream.texts).toEqual(texts)
   })
 
   test.each(Array.from({ length: SOAK ? 10 : 4 }, (_, i) => i))(
@@ -321,13 +359,28 @@ describe('an export that fails', () => {
     expect(failures).toHaveLength(1)
   })
 
-  test('drops the oldest messages if the backlog is full', async () => {
+  test.each([undefined, { safe: true }, { order: 'total' }])('rejects `flush` after a message with %j', async how => {
+    const [a] = await membersOf(sim, ['a'])
+    const own = exportTo(a, stream)
+    const failures = failuresOf(own)
+    await sim.until(own.ready)
+    await sim.until(a.send('exported', SAFE))
+    for (const text of ['skipped', 'skipped too']) await sim.until(a.send(text, how))
+    const refusal = { code: 'ERR_TUTTI_OPTION', message: expect.stringContaining("order: 'total' and safe: true") }
+    const flushes = await sim.until(Promise.allSettled([own.flush(), own.flush()]))
+    expect(flushes).toMatchObject([{ reason: refusal }, { reason: refusal }])
+    expect([stream.texts, failures]).toEqual([['exported'], [refusal.message]])
+    await sim.until(own.flush())
+  })
+
+  test('drops the oldest messages if the backlog is full, and rejects `flush` once', async () => {
     const [a] = await membersOf(sim, ['a'])
     const own = exportTo(a, stream, { backlogBytesMax: 10_000 })
     const failures = failuresOf(own)
     stream.isDown = true
     for (let i = 0; i < 100; i++) await sim.until(a.send(`${i}`.padEnd(800), SAFE))
     stream.isDown = false
+    await expect(sim.until(own.flush())).rejects.toMatchObject({ code: 'ERR_TUTTI_OVERFLOW' })
     await sim.until(own.flush())
     expect(stream.texts.map(Number)).toEqual(Array.from({ length: 10 }, (_, i) => 90 + i))
     expect(failures).toEqual([expect.stringContaining('oldest ones are dropped')])

@@ -12,6 +12,7 @@ import {
   type ViewChange,
 } from 'tutti'
 import { version } from '../../base/version.js'
+import { AbortedInFlight } from '../../services/durable-sends.js'
 import {
   type CheckpointCommand,
   type ExtensionCommand,
@@ -41,6 +42,12 @@ export const HELD_BYTES_MAX = 64 * 1_048_576
 /** Bounds on the messages that were passed to the group and not accepted yet. */
 const OUTSTANDING_MAX = 1_024
 const OUTSTANDING_BYTES_MAX = 1_048_576
+
+const givenUpInFlight = (): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_FATE_UNKNOWN',
+    'this member left before the message was durable; it may have been delivered',
+  )
 
 type Failure = Pick<TuttiError, 'code' | 'message'>
 type Transmission = SendCommand | TellCommand
@@ -326,6 +333,7 @@ export class PipeSession {
   }
 
   #onFailed(command: Transmission, error: TuttiError): void {
+    if (error instanceof AbortedInFlight) return this.#onFailed(command, givenUpInFlight())
     const isGivenUp = error.code === 'ERR_TUTTI_ABORTED'
     const write = () => {
       if (!this.#outstanding.has(command)) return

@@ -1,7 +1,8 @@
 import { EventEmitter, once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type Channel, type Group, type Message, type Replica, TuttiError } from 'tutti'
+import { type Channel, type Group, type Replica, TuttiError } from 'tutti'
 import { onAbort } from '../../base/async.js'
+import type { Delivery } from '../../base/delivery.js'
 import { warnOfForeignGroup } from '../../base/foreign-group.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
@@ -30,7 +31,7 @@ interface ExportEvents {
   /** Every message up to the one with this token is in the stream. */
   stored: [token: bigint]
   /**
-   * The stream is not accepting messages, or some were dropped. The export keeps trying. Without a listener, the
+   * The stream is not accepting messages, or some were left out. The export keeps trying. Without a listener, the
    * process prints a warning.
    */
   failed: [error: Error]
@@ -46,9 +47,9 @@ const RETRY_MS = 1_000
 const REFUSALS_MAX = 3
 
 /**
- * Writes the safe, totally ordered messages of a group or channel to an external stream, exactly once and in order.
- * Call it on every member. The leader writes, and the others keep the messages until the stream has them. If the leader
- * fails, the next one takes over.
+ * Writes the messages of a group or channel to an external stream, exactly once and in order. They must be safe and in
+ * total order, or the export emits 'failed'. Call it on every member. The leader writes, and the others keep the
+ * messages until the stream has them. If the leader fails, the next one takes over.
  */
 export function exportTo(
   source: Group | Channel | Promise<Group | Channel>,
@@ -86,13 +87,17 @@ export class Export extends EventEmitter<ExportEvents> {
   readonly #flushes = new Set<(error: Error) => void>()
   /** The message of the current failure, which has already been reported. */
   #failure: string | undefined
+  /** Why the stream lacks messages for good, and whether a call of `flush` has said so. */
+  #gap: { readonly error: TuttiError; isReported: boolean } | undefined
+  /** Token of the last dropped message that has counted as a gap. */
+  #dropped = 0n
 
   /** @internal Use `exportTo`. */
   constructor(source: Group | Channel | Promise<Group | Channel>, stream: ExportStream, options: ExportOptions) {
     super()
     this.#stream = stream
     this.#backlog = new ExportBacklog(options.backlogBytesMax ?? 33_554_432, () => this.#onLoss())
-    // If the group has already joined, add the listener synchronously, so that no message is missed.
+    // If the group has already joined, add the tap synchronously, so that no message is missed.
     this.ready = source instanceof Promise ? source.then(opened => this.#open(opened)) : this.#open(source)
     this.ready.catch(error => {
       this.close()
@@ -102,11 +107,14 @@ export class Export extends EventEmitter<ExportEvents> {
 
   /**
    * Resolves when the stream has every message that this member has received so far. Rejects if `signal` is aborted,
-   * the export is closed, the member leaves first, or the group has lost those messages.
+   * the export is closed, or the member leaves first. It also rejects if messages were left out since the last call.
    */
   async flush(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<void> {
     rejectUnknownOptions('export.flush', options, FLUSH_OPTIONS)
+    const reported = this.#gap?.isReported ? this.#gap : undefined
     await this.ready
+    // The `send` of a message that is not safe resolves before this member has received it.
+    await this.#group!.internals.nextTurn()
     const newest = this.#newest
     while (this.#backlog.stored < newest && this.#backlog.stored < this.#newest) {
       if (this.#isClosed) throw closed(this.#stream.name)
@@ -117,6 +125,9 @@ export class Export extends EventEmitter<ExportEvents> {
           .finally(() => this.#flushes.delete(reject))
       })
     }
+    if (this.#gap === undefined || this.#gap === reported) return
+    this.#gap.isReported = true
+    throw this.#gap.error
   }
 
   /** Ends this member's part in the export. The other members continue. */
@@ -130,7 +141,6 @@ export class Export extends EventEmitter<ExportEvents> {
   async #open(source: Group | Channel): Promise<void> {
     const group = 'group' in source ? source.group : source
     warnOfForeignGroup(group)
-    const receive = (message: Message<'message'>) => this.#onMessage(message)
     const lead = () => {
       this.#isPositioned = false
       void this.#write()
@@ -138,10 +148,10 @@ export class Export extends EventEmitter<ExportEvents> {
     this.#group = group
     this.#hasGroupRestarted = group.internals.trackRestarts()
     group.internals.scope.adopt(this)
-    source.on('message', receive)
+    const untap = source.events.tap(delivery => this.#onDelivery(delivery))
     const listening = [listenTo(group, 'left', () => this.close()), listenTo(group, 'leader', lead)]
     this.#close = () => {
-      source.off('message', receive)
+      untap()
       for (const stop of listening) stop()
       this.#progress?.close()
     }
@@ -196,12 +206,14 @@ export class Export extends EventEmitter<ExportEvents> {
     this.#unwatch = onAbort(group.signal, () => queueMicrotask(ended))
   }
 
-  #onMessage({ token, safe, from, data }: Message<'message'>): void {
-    // Export only safe messages: after a crash, another message can take the place of an unsafe one.
-    if (token === undefined || safe === false) return
+  /** This runs while the member routes its events, so it calls neither a listener nor the stream. */
+  #onDelivery(delivery: Delivery): void {
+    const from = delivery.from.name
+    // After a crash, another message can take the place of one that is not safe.
+    if (delivery.index === undefined || delivery.safe === false) return this.#onSkipped(from)
     this.#followView()
-    this.#backlog.add({ token, from: from.name, data })
-    void this.#write()
+    for (const { token, data } of delivery.messages()) this.#backlog.add({ token: token!, from, data })
+    queueMicrotask(() => void this.#write())
   }
 
   /** Without logs, the other members may have restarted with empty backlogs while this one was away. */
@@ -211,8 +223,17 @@ export class Export extends EventEmitter<ExportEvents> {
 
   #onLoss(): void {
     const error = lost(this.#stream.name)
+    this.#gap = { error, isReported: this.#flushes.size > 0 }
     for (const reject of this.#flushes) reject(error)
     // A listener must not run within a change of the backlog.
+    queueMicrotask(() => this.#onError(error))
+  }
+
+  /** Further skipped messages belong to the same gap, until `flush` has reported it. */
+  #onSkipped(sender: string): void {
+    if (this.#gap?.isReported === false && this.#gap.error.code === 'ERR_TUTTI_OPTION') return
+    const error = skipped(this.#stream.name, sender)
+    this.#gap = { error, isReported: false }
     queueMicrotask(() => this.#onError(error))
   }
 
@@ -225,7 +246,13 @@ export class Export extends EventEmitter<ExportEvents> {
   async #write(): Promise<void> {
     if (this.#progress === undefined) return
     // After a restart, a member with a log receives old messages again, and may drop those that the stream has.
-    if (this.#backlog.dropped > this.#backlog.stored) this.#onError(overflow(this.#stream.name))
+    const { dropped, stored } = this.#backlog
+    if (dropped > stored && dropped > this.#dropped) {
+      const error = overflow(this.#stream.name)
+      this.#dropped = dropped
+      this.#gap = { error, isReported: false }
+      this.#onError(error)
+    }
     if (this.#isWriting) return
     this.#isWriting = true
     while (this.#leads) {
@@ -294,6 +321,13 @@ async function* exported(messages: AsyncIterable<ChannelMessage>): AsyncGenerato
 
 const closed = (name: string) =>
   new TuttiError('ERR_TUTTI_LEFT', `the export to ${name} has stopped at this member before all messages were stored`)
+
+const skipped = (name: string, sender: string) =>
+  new TuttiError(
+    'ERR_TUTTI_OPTION',
+    `${name} lacks a message from ${sender}, because only safe messages in total order can be exported. ` +
+      "Pass order: 'total' and safe: true to join or to send. Send what is not for the stream on another channel",
+  )
 
 const overflow = (name: string) =>
   new TuttiError(

@@ -35,7 +35,8 @@ export async function timeWritesBeside(
       cluster.timedWrites.push(write)
       waiting.set(writer, write)
       probeChannelOf(writer)
-        .send('', { durable: true })
+        .send('')
+        .then(() => writer.group!.internals.durability!.confirm())
         .then(
           () => waiting.delete(writer),
           error => cluster.timeline.onFailed(writer.id, error),

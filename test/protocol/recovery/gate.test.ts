@@ -174,7 +174,6 @@ describe.each(['all', 'majority'] as const)('with confirm: %s', confirm => {
 test('the export of a channel continues from checkpoints and logs after a restart of all', {
   tags: 'slow',
 }, async () => {
-  allowWarnings('TUTTI_NOT_REPLAYED')
   const [world, stream] = [new MajorityWorld(), new Stream()]
   const open = async (servers: Application[]) => {
     await world.until(Promise.all(servers.map(({ group }) => exportTo(group.channel('orders'), stream).ready)))

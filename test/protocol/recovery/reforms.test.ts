@@ -3,12 +3,18 @@ import { precedes } from '../../../src/protocol/membership/quorum/precedence.js'
 import { type Application, LoggedWorld, namesIn, SeatedWorld } from '../../setup/logged-world.js'
 import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 
-allowWarnings(...FAULT_WARNINGS, 'TUTTI_MESSAGES_REMOVED', 'TUTTI_NOT_REPLAYED')
+allowWarnings(...FAULT_WARNINGS, 'TUTTI_MESSAGES_REMOVED')
 
 describe('servers that have restarted the old group lose against a re-formed one', { tags: 'slow' }, () => {
   const writes: Record<string, (world: SeatedWorld, member: Application) => Promise<unknown>> = {
     'a message': (world, member) => world.write(member, 'after'),
-    'a message on a channel': (world, { group }) => world.until(group.channel('news').send('after', { durable: true })),
+    'a message on a channel': (world, { group }) =>
+      world.until(
+        group
+          .channel('news')
+          .send('after')
+          .then(() => group.internals.durability.confirm()),
+      ),
     'a change of a map': async (world, member) => world.until((await world.openMap(member)).set('after', 1)),
   }
 

@@ -32,6 +32,7 @@ import { rotationMutants } from './rotation-mutants.mjs'
 import { scalingMutants } from './scaling-mutants.mjs'
 import { sealMutants } from './seal-mutants.mjs'
 import { seatMutants } from './seat-mutants.mjs'
+import { sendMutants } from './send-mutants.mjs'
 import { serveMutants } from './serve-mutants.mjs'
 import { shardMutants } from './shard-mutants.mjs'
 import { shortPathMutants } from './short-path-mutants.mjs'
@@ -68,6 +69,7 @@ export const mutants = [
   ...hostMutants,
   ...storageMutants,
   ...leaveMutants,
+  ...sendMutants,
   ...logMutants,
   ...rotationMutants,
   ...streamMutants,

@@ -186,11 +186,3 @@ test('sync is no change, so an empty map still yields to a returning copy', asyn
   await sim.run(1_000)
   expect([restarted.size, c.size]).toEqual([1, 1])
 })
-
-test('a durable message on a channel warns once that it is not replayed', async () => {
-  allowWarnings('TUTTI_NOT_REPLAYED')
-  const { sim, join, reports } = servers({ ...LOGS, servers: 1 })
-  const channel = (await join('a')).channel('events').on('message', () => {})
-  for (const text of 'xy') await sim.until(channel.send(text, { durable: true }))
-  expect(reports).toEqual([expect.stringMatching(/^TUTTI_NOT_REPLAYED.*group.send/)])
-})
