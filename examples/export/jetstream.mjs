@@ -22,7 +22,7 @@ group.on('left', () => nats.close())
 orders.on('failed', error => console.error(`export: ${error.message}`))
 
 for await (const line of createInterface({ input: process.stdin })) {
-  await group.send(line, { order: 'total', safe: true }) // only safe, totally ordered messages are exported
+  await group.send(line, { order: 'total', safe: true }) // an export needs both
 }
 // Write the backlog before leaving: the remaining members may lack a quorum, and could not write it then.
 await orders.flush({ signal: AbortSignal.timeout(5_000) }).catch(() => console.error('NATS lacks some orders'))
