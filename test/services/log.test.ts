@@ -390,7 +390,7 @@ describe('an application with a state', { tags: 'slow' }, () => {
     await sim.until(a.group.send('one', { durable: true }))
     await sim.run(1_000)
     for (const name of ['b', 'c']) sim.disk(name, 'log').stalling = 'write'
-    await sim.until(a.group.send('lost'))
+    await sim.until(a.group.send('lost', { durable: false }))
     await sim.runUntil(() => members.every(({ texts }) => texts.length === 2))
     sim.partition(['a'])
     for (const name of ['b', 'c']) sim.crash(name, { losesPower: true })

@@ -12,7 +12,7 @@ async function restartWithOrphan(hasMap: boolean): Promise<LoggedWorld> {
   if (hasMap) await world.until((await world.openMap(a)).set('key', 1))
   await world.confirm(a, 'kept')
   world.stall('write', 'b', 'c')
-  await world.until(a.group.send('orphan'))
+  await world.until(a.group.send('orphan', { durable: false }))
   world.partition(['a'])
   world.cutPower('b', 'c')
   const [b] = await world.restart('b', 'c')

@@ -118,10 +118,10 @@ test('a client reports nothing if a power cut removes only messages that were no
   const indexes: number[] = []
   group.on('message', ({ index }) => indexes.push(index!))
   site.disk('a', 'log').stalling = 'write'
-  for (let i = 0; i < 50; i++) await site.until(group.send('plain', { safe: true }))
+  for (let i = 0; i < 50; i++) await site.until(group.send('plain', { durable: false }))
   await site.cutPower(names)
   await site.untilWhole()
-  await site.until(group.send('later', { safe: true }))
+  await site.until(group.send('later', { durable: false }))
   expect(indexes.at(-1)).toBeLessThan(indexes.at(-2)!)
   expect(site.reportsOf('web')).toEqual([])
 })
@@ -158,7 +158,7 @@ describe('a busy client reports nothing after restarts, power cuts and exclusion
     }
     const working = [
       work(() => orders.set('count', site.nowMs)),
-      work(() => group.send('plain')),
+      work(() => group.send('plain', { durable: false })),
       work(() => group.send('paid', { durable: true })),
     ]
     const cutOff = async (name: string) => {

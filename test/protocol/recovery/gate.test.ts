@@ -157,7 +157,7 @@ describe.each(['all', 'majority'] as const)('with confirm: %s', confirm => {
       await world.run(2_000)
       await world.until(source.send('one').then(() => exported.flush()))
       world.stall('write', 'b', 'c')
-      await world.until(source.send('orphan'))
+      await world.until(source.send('orphan', { durable: false }))
       await world.run(100)
       const others = await loseTail()
       world.heal()

@@ -38,7 +38,7 @@ async function rejoin(): Promise<number> {
 }
 
 test('an application with orphans receives `reset`, and then the history of the group', { tags: 'slow' }, async () => {
-  await orphan(() => a.group.send('lost'))
+  await orphan(() => a.group.send('lost', { durable: false }))
   expect(a.texts).toEqual(['one', 'lost'])
   expect(await rejoin()).toBe(1)
   expect(a.texts).toEqual(['one', 'two'])
@@ -47,7 +47,7 @@ test('an application with orphans receives `reset`, and then the history of the 
 test('a checkpoint replaces a state with orphans, without `reset`', { tags: 'slow' }, async () => {
   await world.until(a.group.checkpoint())
   a.group.removeAllListeners('reset')
-  await orphan(() => a.group.send('lost'))
+  await orphan(() => a.group.send('lost', { durable: false }))
   await rejoin()
   expect([a.texts, a.errors]).toEqual([['one', 'two'], []])
 })
@@ -55,7 +55,7 @@ test('a checkpoint replaces a state with orphans, without `reset`', { tags: 'slo
 test('a member whose state with orphans cannot be replaced ends with the remedy', { tags: 'slow' }, async () => {
   allowWarnings('ERR_TUTTI_STATE')
   a.group.removeAllListeners('reset')
-  await orphan(() => a.group.send('lost'))
+  await orphan(() => a.group.send('lost', { durable: false }))
   world.heal()
   await world.until(new Promise<void>(resolve => a.group.on('left', resolve)))
   expect(a.errors).toMatchObject([
@@ -66,7 +66,7 @@ test('a member whose state with orphans cannot be replaced ends with the remedy'
 })
 
 test('no checkpoint keeps orphans, whenever the application writes it', { tags: 'slow' }, async () => {
-  await orphan(() => a.group.send('lost'))
+  await orphan(() => a.group.send('lost', { durable: false }))
   world.heal()
   await world.runUntil(() => !a.group.self.voter)
   for (let i = 0; i < 100 && a.texts.includes('lost'); i++) {
@@ -81,7 +81,7 @@ test('no checkpoint keeps orphans, whenever the application writes it', { tags: 
 
 test('a member whose checkpoint has orphans receives the whole log again (R18)', { tags: 'slow' }, async () => {
   await world.until(a.group.checkpoint())
-  await orphan(() => a.group.send('lost'))
+  await orphan(() => a.group.send('lost', { durable: false }))
   // This one replaces the first, and the log before it is released.
   await world.until(a.group.checkpoint())
   await rejoin()
@@ -97,7 +97,7 @@ test('a member that has trimmed its log up to a checkpoint with orphans loses no
   await world.fill(a)
   await world.confirm(a, 'kept')
   const expected = [...a.texts, 'two']
-  await orphan(() => a.group.send('lost'))
+  await orphan(() => a.group.send('lost', { durable: false }))
   for (let i = 0; i < 2; i++) await world.until(a.group.checkpoint())
   await world.run(500)
   await rejoin()
@@ -105,7 +105,7 @@ test('a member that has trimmed its log up to a checkpoint with orphans loses no
 })
 
 test('a restarted member does not replay its orphans (R10, R12)', async () => {
-  await orphan(() => a.group.send('lost'))
+  await orphan(() => a.group.send('lost', { durable: false }))
   world.crash('a')
   world.heal()
   expect((await world.restart('a'))[0].texts).toEqual(['one', 'two'])

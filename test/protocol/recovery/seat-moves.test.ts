@@ -271,7 +271,7 @@ test('tokens rise after a restart from a log that lacks the last messages', asyn
     last = token!
   })
   world.stall('sync', 'a')
-  for (let i = 0; i < 20; i++) await world.until(group.send('lost'))
+  for (let i = 0; i < 20; i++) await world.until(group.send('lost', { durable: false }))
   await world.runUntil(() => last > 0n)
   world.cutPower('a')
   const [again] = await world.restart('a')

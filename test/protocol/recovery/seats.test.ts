@@ -225,7 +225,7 @@ test('a log that has promised a failed restart joins in a higher era (S3)', { ta
   await world.write(a, 'one')
   // So c has the best log, and begins ballots that nobody receives.
   world.stall('write', 'a', 'b')
-  await world.until(a.group.send('orphan'))
+  await world.until(a.group.send('orphan', { durable: false }))
   await world.run(300)
   world.cutPower('a', 'b')
   world.crash('c')

@@ -14,7 +14,7 @@ describe.each(['with', 'without'])('a restart %s seats', kind => {
     const [a] = await (world instanceof SeatedWorld ? world.found() : world.startThree())
     await world.confirm(a, 'confirmed')
     await world.run(100)
-    await world.until(a.group.send('unconfirmed'))
+    await world.until(a.group.send('unconfirmed', { durable: false }))
     await world.run(100)
     world.crash('a')
     world.cutPower('b', 'c')
