@@ -16,7 +16,7 @@ test('a pipe asks and calls, and responds only if it has opted in', async () => 
   expect(await b.first('error')).toMatchObject({ id: 'deaf', code: 'ERR_TUTTI_NO_LISTENER' })
 
   await b.first('answering')
-  a.command({ op: 'call', data: 'pear', id: 'thrown' })
+  a.command({ op: 'call', data: 'pear', electorateMin: 1, id: 'thrown' })
   b.command({ op: 'answer', request: (await b.first('call')).request, error: 'no pears' })
   a.command({ op: 'call', id: 'no data' })
   a.command({ op: 'call', data: '', answer: 'most', id: 'mode' })
@@ -31,7 +31,7 @@ test('a pipe asks and calls, and responds only if it has opted in', async () => 
     late: 'ERR_TUTTI_ABORTED',
   })
 
-  a.command({ op: 'call', data: 'apple', id: 'last' })
+  a.command({ op: 'call', data: 'apple', electorateMin: 1, id: 'last' })
   const left = a.leave()
   await b.until(() => b.of('call').length === 2)
   b.command({ op: 'answer', request: 2, data: '30' })

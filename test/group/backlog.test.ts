@@ -200,7 +200,7 @@ describe('a loop that awaits a call', { tags: 'slow' }, () => {
 
   const CALLS = {
     ask: (group: Group) => group.ask('a', 'price').then(reply => reply.text()),
-    call: (group: Group) => group.call('price').then(reply => reply.text()),
+    call: (group: Group) => group.call('price', { electorateMin: 1 }).then(reply => reply.text()),
   }
 
   describe.each(Object.entries(CALLS))('%s', (_, call) => {

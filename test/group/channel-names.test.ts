@@ -141,7 +141,7 @@ describe('two channels with the same tag', () => {
     const [a] = await start('a')
     const here = a.channel(HERE)
     await sim.until(here.answer(() => HERE))
-    const called = here.call('who?').catch(({ message }) => message)
+    const called = here.call('who?', { electorateMin: 1 }).catch(({ message }) => message)
     here.close()
     await sim.until(a.channel(THERE).answer(() => THERE))
     expect(await sim.until(called)).toContain('no answer can get 1 of 1 votes')

@@ -99,7 +99,7 @@ const SCENES: Record<string, Scene> = {
     async play({ member, spy }) {
       const a = await member('a')
       await own(() => a.answer(spy('handler', 'yes')))
-      await a.call('well?')
+      await a.call('well?', { electorateMin: 1 })
     },
   },
   streams: {

@@ -9,7 +9,7 @@ test('a call from a listener is not nested, even if a running handler has caused
   const group = await join(`calls-${process.pid}`, loopback())
   const pause = () => new Promise(resolve => setTimeout(resolve, 20))
   const inner = new Promise(resolve =>
-    group.on('message', () => resolve(group.call('inner').then(reply => reply.text()))),
+    group.on('message', () => resolve(group.call('inner', { electorateMin: 1 }).then(reply => reply.text()))),
   )
   await group.answer(async request => {
     await pause()
@@ -17,7 +17,7 @@ test('a call from a listener is not nested, even if a running handler has caused
     await pause()
     return request.data
   })
-  await group.call('outer')
+  await group.call('outer', { electorateMin: 1 })
   expect(await inner).toBe('inner')
   await group.leave()
 })

@@ -11,6 +11,8 @@ beforeEach(() => {
   sim = newWorld()
 })
 
+const ALONE = { electorateMin: 1 }
+
 const names = (members: readonly Member[]) => members.map(({ name }) => name).join('')
 const says =
   (text: string, ms = 0): CallHandler =>
@@ -128,7 +130,7 @@ describe('the electorate', () => {
     expect(await result(a.call('?'))).toBe('ERR_TUTTI_NO_LISTENER')
     await sim.until(b.answer(handler, { signal: stop.signal }))
     const hung = outcome(a.call('?', { answer: 'first' }))
-    expect(await result(a.channel('x').call('hi'))).toBe('hi')
+    expect(await result(a.channel('x').call('hi', ALONE))).toBe('hi')
     stop.abort()
     b.channel('x').close()
     expect(await sim.until(hung)).toBe('ERR_TUTTI_FATE_UNKNOWN')
@@ -139,7 +141,7 @@ describe('the electorate', () => {
 
   test('can count on a replica that leaves gracefully', async () => {
     const [a, b] = await replicas([null, says('bye', 100)])
-    const call = outcome(a.call('?'))
+    const call = outcome(a.call('?', ALONE))
     await sim.run(10)
     await sim.until(b.leave())
     expect(await sim.until(call)).toBe('bye')
@@ -182,24 +184,26 @@ describe('a handler', () => {
         return String(count)
       },
     ])
-    expect(await sim.until(Promise.all([a.call(''), a.call('')].map(outcome)))).toEqual(['1', '2'])
+    expect(await sim.until(Promise.all([a.call('', ALONE), a.call('', ALONE)].map(outcome)))).toEqual(['1', '2'])
   })
 
   test('cannot call its own channel, even through another member', async () => {
     const [a, b] = await replicas([null, null])
     a.answer(async request => {
       await sim.sleep(1)
-      return outcome((request.text() === 'direct' ? a : a.channel('x')).call(request.data))
+      return outcome((request.text() === 'direct' ? a : a.channel('x')).call(request.data, ALONE))
     })
-    await sim.until(b.channel('x').answer(request => (request.text() === 'cycle' ? outcome(b.call('')) : 'fine')))
-    const calls = ['direct', 'cycle', 'chain'].map(text => outcome(a.call(text)))
+    await sim.until(
+      b.channel('x').answer(request => (request.text() === 'cycle' ? outcome(b.call('', ALONE)) : 'fine')),
+    )
+    const calls = ['direct', 'cycle', 'chain'].map(text => outcome(a.call(text, ALONE)))
     expect(await sim.until(Promise.all(calls))).toEqual(['ERR_TUTTI_NESTED', 'ERR_TUTTI_NESTED', 'fine'])
   })
 
   test('that waits for the loop that has called it is an error', async () => {
     const [a] = await replicas([echo])
     const read = async () => {
-      for await (const _ of a) return await outcome(a.call('?'))
+      for await (const _ of a) return await outcome(a.call('?', ALONE))
     }
     expect(await sim.until(read())).toBe('ERR_TUTTI_UNREAD')
   })
@@ -230,7 +234,7 @@ describe('a call', () => {
 
   test('waits in a bounded queue, and ends when its member leaves', { tags: 'slow' }, async () => {
     const [a] = await replicas([null, hangs], { limits: { waitingSendsMax: 2 } })
-    const calls = Array.from({ length: 259 }, () => outcome(a.call('?')))
+    const calls = Array.from({ length: 259 }, () => outcome(a.call('?', ALONE)))
     await sim.until(a.leave())
     expect((await Promise.all(calls)).slice(255)).toEqual(
       ['FATE_UNKNOWN', 'LEFT', 'LEFT', 'OVERFLOW'].map(code => `ERR_TUTTI_${code}`),
@@ -253,8 +257,8 @@ describe('a call', () => {
     await expect(a.answer(echo)).rejects.toThrow('a handler already')
     await expect(a.answer('x' as never)).rejects.toThrow('must be a function')
     expect(await outcome(a.call('x'.repeat(2_000)))).toBe('ERR_TUTTI_MESSAGE_SIZE')
-    expect((await failure(a.call('2000'))).message).toContain('ERR_TUTTI_MESSAGE_SIZE')
-    expect(await result(a.call('1973'))).toHaveLength(1_973)
+    expect((await failure(a.call('2000', ALONE))).message).toContain('ERR_TUTTI_MESSAGE_SIZE')
+    expect(await result(a.call('1973', ALONE))).toHaveLength(1_973)
   })
 })
 
@@ -283,4 +287,11 @@ test.each([
   expect(Buffer.from(encode(payload)).toString('hex')).toBe(hex)
   expect(decode(Buffer.from(hex, 'hex'))).toMatchObject(payload)
   expect(decode(Buffer.from(hex.slice(0, -2), 'hex'))).toEqual({})
+})
+
+test('a lone replica is no majority, unless electorateMin says so', async () => {
+  const [a] = await replicas([null, says('25')])
+  const remedy = expect.stringContaining('Start more replicas, or pass electorateMin: 1')
+  expect(await failure(a.call('?'))).toMatchObject({ code: 'ERR_TUTTI_NO_MAJORITY', message: remedy })
+  expect(await result(a.call('?', ALONE))).toBe('25')
 })

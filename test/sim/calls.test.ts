@@ -7,7 +7,7 @@ const good: CallRecord = {
   request: 'q',
   caller: 'z',
   mode: 'majority',
-  electorateMin: 1,
+  electorateMin: undefined,
   correct: 'yes',
   executions: ['yes', 'yes', 'no'].map((value, step) => ({ replica: 'abc'[step], step, value, state: '0' })),
   required: ['a', 'b', 'c'],
@@ -35,6 +35,7 @@ test('only the replicas on one side of a partition must agree on the order', () 
 test.each<[string, string, Partial<CallRecord>]>([
   ['majority', 'with 1 of 3 votes', { reply: { value: 'no', electorate: ['a', 'b', 'c'] } }],
   ['majority', 'left a out', { executions: [c], reply: { value: 'no', electorate: ['c'] } }],
+  ['majority', 'with 1 of 2 votes', { executions: [c], required: [], reply: { value: 'no', electorate: ['c'] } }],
   ['majority', 'with 2 of 4 votes', { electorateMin: 4 }],
   ['majority', 'the wrong answer', { electorateMin: 3, correct: 'no' }],
   ['dissent', 'c agreed', { tally: { agreed: ['a', 'b', 'c'], disagreed: [] } }],

@@ -2,6 +2,9 @@ import type { Member } from '../../base/types.js'
 import { type Answer, CallError, type CallOptions, CallReply, type Tally } from './types.js'
 import { AnswerVote, dissents } from './vote.js'
 
+/** A lone replica has nobody to outvote it, so it is no majority. */
+const ELECTORATE_MIN = 2
+
 export type DissentListener = (answer: Answer, reply: CallReply) => void
 
 /** One call at its caller. It outlives its result, because a wrong answer can arrive after the majority. */
@@ -56,7 +59,7 @@ export class Call {
   }
 
   #decide(vote: AnswerVote): void {
-    const { answer = 'majority', electorateMin = 1 } = this.options
+    const { answer = 'majority', electorateMin = ELECTORATE_MIN } = this.options
     const result = vote[answer](electorateMin)
     if (result === undefined) return
     if (result instanceof CallError) return this.fail(result)

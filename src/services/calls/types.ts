@@ -7,7 +7,7 @@ export interface CallOptions {
   answer?: 'first' | 'all' | 'majority' | undefined
   /**
    * For 'majority': the number of replicas that you run. An answer needs more than half of that number, even if fewer
-   * are present.
+   * are present. Default: 2, so that at least two replicas must agree.
    */
   electorateMin?: number | undefined
   /** Whether the request is a safe message. Default: true. Use false only for reads. */

@@ -59,7 +59,8 @@ export class AnswerVote {
     const best = Math.max(thrown, ...this.#candidates.map(({ votes }) => votes))
     if (best + this.awaited.length >= needed) return undefined
     const absent = size - this.electorate.length
-    const shortfall = absent > 0 ? `. Too few members have a handler (${absent} short of electorateMin)` : ''
+    const remedy = `Start more replicas, or pass electorateMin: ${this.electorate.length} if you run no more than that`
+    const shortfall = absent > 0 ? `. Too few members have a handler (${absent} short of electorateMin). ${remedy}` : ''
     const ballots = this.electorate.map(member => `${member.name} ${this.#describe(member)}`).join(', ')
     return new CallError(
       'ERR_TUTTI_NO_MAJORITY',

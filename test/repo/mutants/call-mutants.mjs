@@ -70,4 +70,11 @@ export const callMutants = [
     replace: '[this.channel]',
     tests: ['test/services/calls.test.ts'],
   },
+  {
+    name: 'calls: takes a lone replica for a majority',
+    file: 'src/services/calls/call.ts',
+    find: 'const ELECTORATE_MIN = 2',
+    replace: 'const ELECTORATE_MIN = 1',
+    tests: ['test/services/calls.test.ts'],
+  },
 ]

@@ -57,10 +57,10 @@ test('a handler of calls runs at its place among the held changes', async () => 
   const { sim, a, b, groups, hold } = await running()
   const seen = []
   await sim.until(groups.b.answer(() => String(seen.push(b.state[0]))))
-  await sim.until(groups.a.call('before'))
+  await sim.until(groups.a.call('before', { electorateMin: 1 }))
   hold()
   await sim.until(a.send(0))
-  const called = groups.a.call('between')
+  const called = groups.a.call('between', { electorateMin: 1 })
   await sim.run(50)
   await sim.until(Promise.all([a.send(0), called]))
   expect(seen).toEqual([0, -1])

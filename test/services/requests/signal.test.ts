@@ -191,7 +191,7 @@ describe('the error of a handler', () => {
     groups[1].on('request', handler).on('error', ({ code }) => errors.push(code))
     groups[1].answer(handler)
     await sim.run(100)
-    const calls = [buses[0].request('x'), groups[0].ask('b', ''), groups[0].call('')]
+    const calls = [buses[0].request('x'), groups[0].ask('b', ''), groups[0].call('', { electorateMin: 1 })]
     expect(await sim.until(Promise.all(calls.map(outcomeOf)))).toEqual(
       ['ANSWER', 'LISTENER', 'ANSWER'].map(code => `ERR_TUTTI_${code}`),
     )

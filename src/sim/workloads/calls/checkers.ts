@@ -19,7 +19,7 @@ export interface CallRecord {
   readonly request: string
   readonly caller: string
   readonly mode: 'first' | 'all' | 'majority'
-  readonly electorateMin: number
+  readonly electorateMin: number | undefined
   /** What a correct replica answers. */
   readonly correct: string
   readonly executions: Execution[]
@@ -41,8 +41,8 @@ const findingOf = ({ caller, request }: CallRecord, what: string): Finding => ({
 
 export const CALL_CHECKERS = forEachSubject(subjectsOf, findingOf, {
   /**
-   * The electorate omits no replica, more than half of it gave the reply, and with `electorateMin` no wrong answer
-   * wins.
+   * The electorate omits no replica, more than half of it gave the reply, and no lone replica is a majority. With
+   * `electorateMin`, no wrong answer wins.
    */
   *majority({ mode, reply, executions, electorateMin, correct, required }) {
     if (reply === undefined) return
@@ -50,10 +50,10 @@ export const CALL_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     for (const replica of electorate)
       if (!reply.electorate.includes(replica)) yield `left ${replica} out of the electorate`
     const votes = executions.filter(({ value }) => value === reply.value).length
-    const size = mode === 'majority' ? Math.max(electorate.size, electorateMin) : 1
+    const size = mode === 'majority' ? Math.max(electorate.size, electorateMin ?? 2) : 1
     if (2 * votes <= size) yield `accepted "${reply.value}" with ${votes} of ${size} votes`
     // Without `electorateMin`, the wrong replicas can be a true majority of those that remain.
-    if (electorateMin > 1 && reply.value !== correct) yield `accepted the wrong answer "${reply.value}"`
+    if (electorateMin !== undefined && reply.value !== correct) yield `accepted the wrong answer "${reply.value}"`
   },
 
   /** The final tally matches what the handlers returned. */

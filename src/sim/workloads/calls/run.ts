@@ -247,7 +247,7 @@ class CallsRun {
       mode,
       isCalm,
       caller: group.self.name,
-      electorateMin: electorateMin ?? 1,
+      electorateMin,
       correct: `answer to ${request}`,
       executions: [],
       required: isCalm ? group.view.members.filter(({ name }) => name !== CLIENT).map(idOf) : [],
@@ -256,7 +256,9 @@ class CallsRun {
     this.#calls.set(request, { record, registered: this.#registrations.length })
     this.#cluster.timeline.count(record.caller, `calls: ${mode}`, request)
     try {
-      const reply = await group.call(request, { answer: mode, electorateMin })
+      // In release 0.10, a lone replica is a majority by default.
+      const fallback = mode === 'majority' && process.isOld ? 2 : undefined
+      const reply = await group.call(request, { answer: mode, electorateMin: electorateMin ?? fallback })
       record.outcome ??= 'resolved'
       if (!Array.isArray(reply)) {
         record.reply = { value: reply.text(), electorate: reply.electorate.map(idOf) }
