@@ -11,7 +11,10 @@ import { Pruner } from './pruner.js'
 import { inspect, type Schema } from './schema.js'
 import { Turns } from './turns.js'
 
-/** Runs the statements of a part inside a database transaction, which it must not end. To vote no, throw an error. */
+/**
+ * Runs the statements of a part inside a database transaction, which it must not end. To vote no, throw an error or
+ * return `false`.
+ */
 export type Work<Part> = (client: ClientBase, part: Part, tx: Transaction) => unknown
 
 export interface PostgresParticipant<Part> extends Participant<Part> {
@@ -44,7 +47,7 @@ export class Database<Part> implements PostgresParticipant<Part> {
   #turns: Turns | undefined
   /**
    * The ids of the open parts that this process has prepared, during a participant's first run with markers only. Other
-   * parts may have been prepared by release 0.2, which wrote no markers.
+   * parts may have been prepared by an earlier release, which could run without the table of markers.
    */
   #marked: Set<string> | undefined
 
@@ -104,7 +107,7 @@ export class Database<Part> implements PostgresParticipant<Part> {
     const gid = gidOf(tx)
     const wasPrepared = await this.#connections.run(`COMMIT PREPARED ${pg.escapeLiteral(gid)}`, [UNDEFINED_OBJECT])
     const hasMarker = this.#marked?.has(tx.id) ?? true
-    if (!wasPrepared && hasMarker && (await this.#hasCommitted(gid)) === false)
+    if (!wasPrepared && hasMarker && !(await this.#hasCommitted(gid)))
       throw new HeuristicError('PostgreSQL has lost the prepared part, in a failover or by a ROLLBACK PREPARED')
     this.#marked?.delete(tx.id)
   }
@@ -123,7 +126,6 @@ export class Database<Part> implements PostgresParticipant<Part> {
    * Records that this participant writes markers, in a row that is never pruned. Resolves with true if the row is new.
    */
   async #recordFirstRun({ committed }: Schema, prefix: string): Promise<boolean> {
-    if (committed === undefined) return false
     const rows = await this.#connections.transaction(
       `INSERT INTO ${committed} (gid) VALUES (${pg.escapeLiteral(`since ${prefix}`)}) ON CONFLICT DO NOTHING RETURNING gid`,
     )
@@ -147,7 +149,7 @@ export class Database<Part> implements PostgresParticipant<Part> {
     // lock.
     const text = `BEGIN ${isolation}; SELECT pg_advisory_xact_lock(${lockOf(gid)});
       SAVEPOINT tutti; ${insert(schema.aborted)}; ROLLBACK TO tutti; RELEASE tutti;
-      ${schema.committed === undefined ? '' : insert(schema.committed)}`
+      ${insert(schema.committed)}`
     await this.#connections.send(connection, text).catch(error => {
       if (codeOf(error) !== UNIQUE_VIOLATION) throw error
       throw new Error(`transaction ${tx.id} has ${error.table === 'tutti_committed' ? 'committed' : 'aborted'} already`)
@@ -157,7 +159,8 @@ export class Database<Part> implements PostgresParticipant<Part> {
   /** Resolves when the part has all its locks. */
   async #lock(connection: ClientBase, client: PartClient, part: Part, tx: Transaction): Promise<void> {
     tx.signal.throwIfAborted()
-    await this.#work(client.client, part, tx)
+    if ((await this.#work(client.client, part, tx)) === false)
+      throw new Error('the function of the part returned false')
     await client.finish()
     // Run deferred checks now. Inside PREPARE they would wait for other parts out of turn, each holding a connection.
     await connection.query('SET CONSTRAINTS ALL IMMEDIATE').catch(error => {
@@ -192,10 +195,8 @@ export class Database<Part> implements PostgresParticipant<Part> {
     throw new Error(`a PostgreSQL session still runs ${gid}`)
   }
 
-  /** Resolves with undefined if the database has no table of markers. */
-  async #hasCommitted(gid: string): Promise<boolean | undefined> {
+  async #hasCommitted(gid: string): Promise<boolean> {
     const { committed } = await this.#inspected()
-    if (committed === undefined) return undefined
     return (
       (await this.#connections.transaction(`SELECT FROM ${committed} WHERE gid = ${pg.escapeLiteral(gid)}`)).length > 0
     )

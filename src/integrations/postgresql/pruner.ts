@@ -48,7 +48,6 @@ export class Pruner {
     const prefix = gidOf({ scope, id: '' })
     const isOwn = `starts_with(gid, ${pg.escapeLiteral(prefix)})`
     await this.#delete(aborted, "at < now() - interval '7 days'")
-    if (committed === undefined) return
     const label = pg.escapeLiteral(`horizon ${prefix}`)
     const isRipe = `starts_with(gid, ${label}) AND at <= now() - interval '${INTERVAL_MS} ms'`
     const horizons = await this.#connections.transaction<{ gid: string; horizon: string }>(

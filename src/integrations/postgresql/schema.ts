@@ -1,6 +1,5 @@
 import pg from 'pg'
 import { TuttiError } from 'tutti'
-import { emitWarning } from '../../base/input/warnings.js'
 import { type Connections, codeOf } from './connections.js'
 import { lockOf } from './identifiers.js'
 
@@ -15,16 +14,17 @@ export interface Schema {
   readonly identity: string
   /** The qualified name of the table of tombstones. */
   readonly aborted: string
-  /** The qualified name of the table of commit markers, or undefined if the role may not create it. */
-  readonly committed: string | undefined
+  /** The qualified name of the table of commit markers. */
+  readonly committed: string
   /** Statements that give a connection the role and the settings with which it began. */
   readonly restore: string
 }
 
 /** Checks the server's configuration and the role's privileges, and creates the tables that are missing. */
 export async function inspect(connections: Connections): Promise<Schema> {
-  const [{ slots, database, settings }] = await connections.transaction<Record<string, string>>(
+  const [{ slots, database, role, settings }] = await connections.transaction<Record<string, string>>(
     `SELECT current_setting('max_prepared_transactions') AS slots, current_database() AS database,
+       quote_ident(current_user) AS role,
        (SELECT string_agg(format('pg_catalog.set_config(%L, %L, false)', name, current_setting(name)), ', ')
         FROM (SELECT name FROM pg_settings WHERE source = 'session' AND name NOT LIKE 'transaction%'
               UNION ALL SELECT 'role') AS own) AS settings`,
@@ -35,14 +35,11 @@ export async function inspect(connections: Connections): Promise<Schema> {
       'the PostgreSQL server has max_prepared_transactions = 0: run ALTER SYSTEM SET max_prepared_transactions = 100, and restart it',
     )
   const aborted = await tableOf(connections, 'tutti_aborted', ['SELECT', 'INSERT', 'UPDATE', 'DELETE'])
-  if (aborted === undefined) throw new TuttiError('ERR_TUTTI_OPTION', cannotCreate('tutti_aborted'))
   const committed = await tableOf(connections, 'tutti_committed', ['SELECT', 'INSERT', 'DELETE'])
-  // An administrator may have created only the first table.
-  if (committed === undefined)
-    emitWarning(
-      'TUTTI_NO_MARKERS',
-      `lost prepared parts cannot be detected, because ${cannotCreate('tutti_committed')}`,
-    )
+  if (aborted === undefined || committed === undefined) {
+    const missing = [aborted ? [] : 'tutti_aborted', committed ? [] : 'tutti_committed'].flat()
+    throw cannotCreate(missing, role)
+  }
   // Some hosted servers deny this function. Databases with the same name on such servers then share a queue.
   const system = await connections.run('SELECT system_identifier::text FROM pg_control_system()', [
     INSUFFICIENT_PRIVILEGE,
@@ -55,9 +52,11 @@ export async function inspect(connections: Connections): Promise<Schema> {
   }
 }
 
-const cannotCreate = (table: string): string =>
-  'the PostgreSQL role may not create a table. ' +
-  `As the database's owner, run CREATE TABLE ${table} ${COLUMNS}, and GRANT ALL on it`
+function cannotCreate(tables: readonly string[], role: string): TuttiError {
+  const statements = tables.map(table => `CREATE TABLE ${table} ${COLUMNS}; GRANT ALL ON ${table} TO ${role};`)
+  const problem = `the PostgreSQL database lacks ${tables.join(' and ')}, and the role may not create a table`
+  return new TuttiError('ERR_TUTTI_OPTION', `${problem}. As the database's owner, run ${statements.join(' ')}`)
+}
 
 /** Resolves with the qualified name, or with undefined if the table is missing and the role may not create it. */
 async function tableOf(connections: Connections, table: string, privileges: string[]): Promise<string | undefined> {

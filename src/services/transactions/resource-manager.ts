@@ -133,7 +133,7 @@ export class ResourceManager {
     try {
       // T7: the vote follows the handler.
       const result = this.#participant.prepare(unpackState<unknown[]>(parts)[rank], branch.tx)
-      if (isPending(result)) await result
+      if ((isPending(result) ? await result : result) === false) refusal = 'prepare returned false'
     } catch (error) {
       refusal = describeThrown(error, textOf).slice(0, DETAIL_LENGTH_MAX)
     }

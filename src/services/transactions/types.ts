@@ -16,8 +16,9 @@ export interface Participant<Part = unknown> {
   /** Participants of one member that name the same resource share one order of handlers. Read after `recover`. */
   readonly resource?: string | undefined
   /**
-   * Holds the part so that `commit` cannot fail, even after a crash. Returning votes yes, and throwing votes no.
-   * It starts after `commit` has succeeded for every transaction that was decided before this one began.
+   * Holds the part so that `commit` cannot fail, even after a crash. Throwing or returning `false` votes no, and any
+   * other result votes yes. It starts after `commit` has succeeded for every transaction that was decided before this
+   * one began.
    */
   prepare(part: Part, tx: Transaction): unknown
   commit(tx: Transaction): unknown

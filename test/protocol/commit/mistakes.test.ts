@@ -25,6 +25,17 @@ test.each([{ timeout: 5 }, { protocol: 'two-phase' }, AbortSignal.abort(), 500])
   },
 )
 
+test.each([
+  ['returns', (apples: number) => apples <= 2],
+  ['resolves with', async (apples: number) => apples <= 2],
+])('a prepare that %s false votes no', async (_, prepare) => {
+  const { sim, group } = await member()
+  const orders = await sim.until(transactions(group, 'orders', { ...IDLE, prepare }))
+  await sim.until(orders.transaction({ a: 2 }))
+  const refusal = { reason: 'refused', by: 'a', cause: { message: 'prepare returned false' } }
+  await expect(sim.until(orders.transaction({ a: 5 }))).rejects.toMatchObject(refusal)
+})
+
 test('refuses a result of recover that is not a list of ids', async () => {
   const { sim, group } = await member()
   for (const held of ['id', 5, [{ id: 'x' }], { rows: [] }]) {

@@ -207,7 +207,7 @@ describe.runIf(hasPostgres)('with a PostgreSQL server', { tags: 'slow' }, () => 
     ])
   })
 
-  test('opening names a missing table or privilege, and the table of 0.2 is enough', async () => {
+  test('opening names a missing table or privilege, with the statements that mend it', async () => {
     const config = { connectionString: server.url('west', 'guest') }
     await server.query('west', 'CREATE ROLE guest LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC')
     await expect(open(deposit, config)).rejects.toThrow('run CREATE TABLE tutti_aborted')
@@ -218,11 +218,23 @@ describe.runIf(hasPostgres)('with a PostgreSQL server', { tags: 'slow' }, () => 
     )
     await expect(open(deposit, config)).rejects.toThrow('run GRANT UPDATE, DELETE ON public.tutti_aborted TO guest')
     await server.query('west', 'GRANT ALL ON tutti_aborted TO guest')
+    const refusal = await open(deposit, config).catch(error => error)
+    expect(refusal).toMatchObject({
+      code: 'ERR_TUTTI_OPTION',
+      message: expect.stringContaining('lacks tutti_committed'),
+    })
+    await server.query('west', refusal.message.split(', run ')[1])
     const [database, tx] = [await open(() => {}, config), newTx()]
-    await expect.poll(() => warningsOf('TUTTI_NO_MARKERS')).toHaveLength(1)
     await database.prepare(1, tx)
     await database.commit(tx)
     await database.commit(tx)
+  })
+
+  test('a part whose function resolves with false votes no, and changes nothing', async () => {
+    const database = await open(async (client, cents, tx) => (await deposit(client, cents, tx)) === undefined)
+    const before = await total()
+    await expect(database.prepare(1, newTx())).rejects.toThrow('returned false')
+    expect([await prepared(), await total()]).toEqual([[], before])
   })
 
   test('unrelated serializable parts do not conflict', async () => {
