@@ -103,11 +103,8 @@ export class CopySnapshots {
   #checkReplaceable(state: unknown): boolean {
     const machine = this.#machine
     if (!(machine instanceof CustomMachine) || !machine.isPacked) return true
-    const { loss } = attempt(() => atOnce(machine.pack(state, true))) ?? { loss: 'it is not plain data' }
-    if (loss === undefined) return true
-    const remedy = 'Make sure that `initial` always returns the same state'
-    machine.warnOnce('TUTTI_INITIAL_UNRECORDED', `the members cannot agree on the initial state (${loss}). ${remedy}`)
-    return false
+    // `pack` warns of a loss. If it throws, so does the snapshot, which reports that.
+    return attempt(() => atOnce(machine.pack(state, true)))?.loss === undefined
   }
 
   /** @param basis  only if the bytes depend on the base that the copy has restored */

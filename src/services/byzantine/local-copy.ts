@@ -4,10 +4,11 @@ import type { Machine } from '../machines/contract.js'
 import type { StateSize } from '../machines/state-size.js'
 import { CustomMachine, mayReply } from '../replica/custom-machine.js'
 import { type ResultSlot, sharingDecoder } from '../replica/machine.js'
+import { NewStateCheck } from '../replica/new-state-check.js'
 import { type Inspection, Replica, type ReplicaBackend } from '../replica/replica.js'
 import { decodeResult, failedResult } from '../replica/writes/results.js'
 import { CopySnapshots, type SnapshotHost } from './copy-snapshots.js'
-import { agreedOrigin, costOfApplying, decodeChange, stateAt } from './replay.js'
+import { agreedOrigin, costOfApplying, decodeChange, stateAfter, stateAt } from './replay.js'
 import { guarded, type Steps } from './scheduler.js'
 import { treeEncodingAt } from './snapshot-codec.js'
 import type { SourceChange } from './snapshot-keeper.js'
@@ -39,8 +40,9 @@ export class LocalCopy {
   candidate: SnapshotCandidate | undefined
   /** By index: the calls of this member whose changes are delivered. */
   readonly callers = new Map<number, ResultSlot>()
-  readonly #machine: Machine
+  readonly machine: Machine
   readonly #host: CopyHost
+  readonly #newStateCheck: NewStateCheck
   /** Senders of a change that was rejected. A faulty one must not fill the operator's log. */
   readonly #reported = new Set<string>()
   #load: Load | undefined
@@ -60,8 +62,9 @@ export class LocalCopy {
           }
         : undefined
     this.replica = new Replica(name, { send: host.send, close: host.close, state, inspect })
-    this.#machine = machine
+    this.machine = machine
     this.#host = host
+    this.#newStateCheck = new NewStateCheck(machine)
   }
 
   /** Undefined if the copy has all changes. */
@@ -71,11 +74,11 @@ export class LocalCopy {
 
   /** Undefined unless the state keeps its size. */
   get size(): StateSize | undefined {
-    return this.#state === undefined ? undefined : this.#machine.sizeOf?.(this.#state)
+    return this.#state === undefined ? undefined : this.machine.sizeOf?.(this.#state)
   }
 
   get mayReply(): boolean {
-    return mayReply(this.#machine)
+    return mayReply(this.machine)
   }
 
   /** Reports, once for each version, that other members have another snapshot. */
@@ -96,10 +99,11 @@ export class LocalCopy {
     this.#version = baseVersion
     this.candidate = undefined
     this.snapshots?.cancel()
-    this.snapshots = new CopySnapshots(this.replica.name, this.#machine, this.#host, baseVersion)
+    this.snapshots = new CopySnapshots(this.replica.name, this.machine, this.#host, baseVersion)
     const steps = this.#build(load, base, changes.length)
+    const problem = base === null ? 'has no valid initial value' : 'cannot be restored'
     const failed = (cause: unknown): void =>
-      load.done.reject(stateError(`the replicated state ${this.replica.name} cannot be restored`, cause))
+      load.done.reject(stateError(`the replicated state ${this.replica.name} ${problem}`, cause))
     this.#host.scheduler.start(guarded(steps, () => this.#load === load, failed))
     return load.done.promise
   }
@@ -132,9 +136,12 @@ export class LocalCopy {
 
   /** @param silent  the number of changes that are applied without an event, before the event `replaced` */
   *#build(load: Load, base: Uint8Array | null, silent: number): Steps {
-    const machine = this.#machine
+    const machine = this.machine
     const sharing = machine.sizeOf && { ...machine, decoder: () => sharingDecoder(machine, load.former?.state) }
     this.#state = yield* stateAt(sharing ?? machine, base)
+    const isNew = base === null && load.changes.length === 0
+    if (isNew) this.#newStateCheck.checkInitial(this.#state)
+    this.#newStateCheck.onLoaded(isNew)
     while (load.applied < silent) yield this.#step(load.changes[load.applied++], false)
     load.former = undefined
     this.#emit(() => this.replica.emit('replaced', this.#state))
@@ -157,13 +164,15 @@ export class LocalCopy {
     const [from, index, bytes] = source
     const origin = agreedOrigin(source, this.#version)
     const caller = this.callers.get(index)
-    const custom = this.#machine instanceof CustomMachine ? this.#machine : undefined
+    const custom = this.machine instanceof CustomMachine ? this.machine : undefined
     if (custom !== undefined) custom.wantsResult = caller !== undefined
     try {
-      const change = decodeChange(this.#machine, bytes)
-      const next = this.#machine.apply(this.#state, change, origin)
-      if (next !== undefined) this.#state = next
-      if (caller !== undefined) caller.result = custom && decodeResult(custom.result)
+      const change = decodeChange(this.machine, bytes)
+      this.#state = stateAfter(this.machine, this.#state, change, origin, source)
+      const error = isLive ? this.#newStateCheck.checkChange(this.#state) : undefined
+      if (caller !== undefined) caller.result = error ? { error } : custom && decodeResult(custom.result)
+      // A change from a faulty member must not end the process.
+      if (error !== undefined) this.#host.reporter.alert(error)
       if (isLive) this.#emit(() => this.replica.onChange(change, { ...origin, from }))
     } catch (error) {
       if (caller !== undefined) caller.result = failedResult(error)

@@ -20,10 +20,11 @@ import { type BudgetedStates, MemoryBudget, refusal } from '../memory/budget.js'
 import { pack } from '../msgpack/index.js'
 import { traitsOf } from '../replica/built-in.js'
 import type { ChangeOptions } from '../replica/change-options.js'
-import { machineOf } from '../replica/custom-machine.js'
+import { CustomMachine, machineOf } from '../replica/custom-machine.js'
 import type { ResultSlot } from '../replica/machine.js'
 import { checkReplicaOptions } from '../replica/option-checks.js'
 import type { Replica } from '../replica/replica.js'
+import { KIND_MARK, kindMarkIndex } from './kind-mark.js'
 import { LEVEL_OF, type LevelMessage, LevelStarter } from './level-starter.js'
 import { LocalCopy, type SnapshotCandidate } from './local-copy.js'
 import { encodeChange } from './replay.js'
@@ -74,6 +75,7 @@ export class ByzantineReplicas implements BudgetedStates {
   readonly #writes = new Map<number, Write>()
   #levels!: LevelStarter
   #lastId = 0
+  #hasSentKindMark = false
 
   constructor(
     channel: ServiceChannel,
@@ -198,7 +200,7 @@ export class ByzantineReplicas implements BudgetedStates {
   }
 
   #resolve([sender, index, bytes]: StoredChange): SourceChange {
-    return [this.#members[sender] ?? this.table.formerSender(sender), index, bytes]
+    return [this.#members[sender] ?? this.table.formerSender(sender), index, bytes, index > kindMarkIndex(this.table)]
   }
 
   /** Returns false if it was closed already. */
@@ -282,6 +284,7 @@ export class ByzantineReplicas implements BudgetedStates {
     const message = pack(['change', name, id, bytes] satisfies StateMessage)
     if (this.memory.isFull && copy.size !== undefined && traitsOf(name).grows?.(copy.replica.state, change))
       throw refusal(name, [this.#context.options.name])
+    if (copy.machine instanceof CustomMachine) this.#sendKindMark()
     const write: Write = { copy, result: undefined }
     this.#writes.set(id, write)
     try {
@@ -297,6 +300,12 @@ export class ByzantineReplicas implements BudgetedStates {
       this.#writes.delete(id)
       if (write.delivery !== undefined) copy.callers.delete(write.delivery.index)
     }
+  }
+
+  #sendKindMark(): void {
+    if (this.#hasSentKindMark || !this.#upgrade.areAllUpgraded || Number.isFinite(kindMarkIndex(this.table))) return
+    this.#hasSentKindMark = true
+    this.#send(KIND_MARK)
   }
 
   #update(name: string): void {

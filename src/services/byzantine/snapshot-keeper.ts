@@ -15,8 +15,11 @@ import { baseIdOf, type ChangeHistory, type StateTable, type StoredChange, type 
 const DOWNLOADS_MAX = 16
 const JOIN_POLL_MS = 50
 
-/** A change with its sender as a member, because the table's sender numbers last only for an epoch. */
-export type SourceChange = readonly [from: Member, index: number, bytes: Uint8Array]
+/**
+ * A change with its sender as a member, because the table's sender numbers last only for an epoch. `isKindChecked`
+ * tells whether it follows the mark of kind-mark.ts.
+ */
+export type SourceChange = readonly [from: Member, index: number, bytes: Uint8Array, isKindChecked: boolean]
 
 /** What a copy of a state is built from. */
 export interface CopyBasis {

@@ -35,6 +35,13 @@ export interface PackedGraph {
 export const packGraph = (state: unknown, isThorough = false): Slices<PackedGraph> =>
   new GraphWriter(isThorough).pack(state)
 
+/**
+ * Looks for a `loss` in the first slices of a state. `isWhole` tells whether they were all of it.
+ * @throws like `packGraph`
+ */
+export const findLoss = (state: unknown, slicesMax: number): { loss: string | undefined; isWhole: boolean } =>
+  new GraphWriter(false).findLoss(state, slicesMax)
+
 /** A container whose contents are being written. */
 interface Frame {
   readonly cursor: Cursor
@@ -74,6 +81,13 @@ class GraphWriter {
     }
     this.#endPart()
     return { parts: this.#parts, beyondTree: this.#beyondTree, loss: this.#loss }
+  }
+
+  findLoss(state: unknown, slicesMax: number): ReturnType<typeof findLoss> {
+    const slices = this.pack(state)
+    let isWhole = false
+    for (let left = slicesMax; left > 0 && !isWhole && this.#loss === undefined; left--) isWhole = slices.next().done!
+    return { loss: this.#loss, isWhole }
   }
 
   /** Returns false when all is written. */

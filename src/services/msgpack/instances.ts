@@ -29,7 +29,9 @@ export function lostProperty(container: object, kind: Container): string | undef
   if (types.isProxy(container)) return 'is a proxy'
   for (const key of Reflect.ownKeys(container)) {
     if (kind === 'array' && typeof key === 'string' && /^(\d+|length)$/.test(key)) continue
-    const { get, set, enumerable } = Object.getOwnPropertyDescriptor(container, key)!
+    const { get, set, enumerable, value } = Object.getOwnPropertyDescriptor(container, key)!
+    // A state may keep the origin of a change, whose `reply` is of no use later.
+    if (key === 'reply' && !enumerable && typeof value === 'function') continue
     if (get || set) return `has the accessor ${String(key)}`
     if ((kind !== 'object' && kind !== 'dictionary') || typeof key === 'symbol' || !enumerable)
       return `has the extra property ${String(key)}`

@@ -25,6 +25,10 @@ export const machineOf = (name: string, options: Options, reporter: Reporter): M
     ? options
     : new CustomMachine(name, options, reporter)
 
+/** @param loss  see `PackedGraph` */
+export const describeLoss = (loss: string): string =>
+  `${loss}, which a snapshot cannot keep. Use plain data, or pass \`snapshot\` and \`restore\``
+
 /** A state machine of the application. It provides `reply`, and reports the mistakes that would corrupt the state. */
 export class CustomMachine implements Machine {
   readonly name: string
@@ -96,7 +100,8 @@ export class CustomMachine implements Machine {
     this.#isApplying = true
     try {
       const next = this.#scope.run(() => this.#options.apply(state, change, context))
-      if (next !== undefined) this.#checkReturned(next, state)
+      if (typeof next === 'object' && types.isPromise(next))
+        throw new TypeError('it returned a promise, but must be synchronous')
       return next
     } finally {
       this.#isApplying = false
@@ -106,9 +111,7 @@ export class CustomMachine implements Machine {
   /** The default snapshot. Warns of what it cannot keep. */
   *pack(state: unknown, isThorough = false): Slices<PackedGraph> {
     const packed = yield* packGraph(state, isThorough)
-    const remedy = 'Use plain data, or pass `snapshot` and `restore`'
-    if (packed.loss !== undefined)
-      this.warnOnce('TUTTI_LOSSY_SNAPSHOT', `${packed.loss}, which a snapshot cannot keep. ${remedy}`)
+    if (packed.loss !== undefined) this.warnOnce('TUTTI_LOSSY_SNAPSHOT', describeLoss(packed.loss))
     return packed
   }
 
@@ -124,14 +127,6 @@ export class CustomMachine implements Machine {
       throw new TuttiError('ERR_TUTTI_STATE', `replicated state ${this.name}: call \`reply\` before \`apply\` returns`)
     this.hasReplied = true
     if (this.wantsResult) this.result = encodeResult(this.#writer, result)
-  }
-
-  #checkReturned(next: unknown, state: unknown): void {
-    if (typeof next === 'object' && types.isPromise(next))
-      throw new TypeError('it returned a promise, but must be synchronous')
-    if ((typeof next !== 'boolean' && typeof next !== 'number') || typeof state !== 'object' || state === null) return
-    const remedy = 'Return nothing to keep the state, and use `reply` to tell the caller a result'
-    this.warnOnce('TUTTI_STATE_REPLACED', `\`apply\` returned ${next}, which replaces the whole state. ${remedy}`)
   }
 }
 

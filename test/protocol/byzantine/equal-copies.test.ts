@@ -123,21 +123,41 @@ test('without k + 1 equal initial states, all members report an error', async ()
   expect(banks.reported.sort()).toEqual([...'abcd'].map(name => `${name} ERR_TUTTI_STATE`))
 })
 
-test('a state with instances of a class is still built from `initial`, with a warning', async () => {
-  allowWarnings('TUTTI_INITIAL_UNRECORDED', 'TUTTI_LOSSY_SNAPSHOT')
-  class Account {
-    cents = 0
-    add() {
-      this.cents++
-    }
+class Account {
+  cents = 0
+}
+
+test('a new state with an instance of a class is refused', async () => {
+  const machine = { initial: () => ({ ann: new Account() }), apply() {} }
+  await expect(new Banks().open('abcd', () => machine)).rejects.toThrow('state.ann is an instance of Account')
+})
+
+test('a first change that stores an instance fails, and the state still opens', async () => {
+  allowWarnings('ERR_TUTTI_LISTENER', 'TUTTI_LOSSY_SNAPSHOT')
+  const machine = {
+    initial: () => ({ byOwner: {} }),
+    apply({ byOwner }) {
+      byOwner.ann ??= new Account()
+      byOwner.ann.cents++
+    },
   }
-  const machine = { initial: () => ({ byOwner: { ann: new Account() } }), apply: ({ byOwner }) => byOwner.ann.add() }
   const banks = await new Banks().open('abcd', () => machine)
-  await banks.pay()
+  await expect(banks.pay()).rejects.toThrow('state.byOwner.ann is an instance of Account')
+  await banks.run(600)
   await banks.restart('d', machine)
   await banks.pay()
   expect(banks.cents).toEqual([2, 2, 2, 2])
-  expect(banks.running.a.warnings).toContain('TUTTI_INITIAL_UNRECORDED')
+  expect(banks.copies.d.state.byOwner.ann).toBeInstanceOf(Account)
+})
+
+test('`apply` cannot replace the state by a number, in the first change or in a replay', async () => {
+  allowWarnings('TUTTI_BAD_CHANGE')
+  const machine = { ...ledgerWith(), apply: ({ byNumber }) => ++byNumber[7].cents }
+  const banks = await new Banks().open('abcd', () => machine)
+  for (const change of ['', PADDING, '']) await expect(banks.pay(change)).rejects.toThrow('returned a number')
+  await banks.run(600)
+  await banks.restart('d', machine)
+  expect([banks.cents, banks.reported]).toEqual([[3, 3, 3, 3], []])
 })
 
 test.each(['the first epoch', 'a later epoch'])('the start of level 3 in %s mends a split copy', async epoch => {

@@ -19,17 +19,20 @@ test.each(['transfer', 'checkpoint'])('a %s keeps shared references', { tags: 's
   expect([book.state.byId.get('first'), reports]).toEqual([{ left: 3 }, []])
 })
 
-test('a snapshot warns once of a class instance, with its path', { tags: 'slow' }, async () => {
+test('a snapshot warns once of a class instance from a later change, with its path', { tags: 'slow' }, async () => {
   allowWarnings('TUTTI_LOSSY_SNAPSHOT')
-  const { startAll, start, reports } = servers()
-  const machine = { initial: () => ({ rows: [{ seat: new Seat() }] }), apply() {} }
-  await startAll(machine)
+  const { sim, startAll, start, reports } = servers()
+  const machine = {
+    initial: () => ({ rows: [] }),
+    apply: ({ rows }, isLast) => void (isLast && rows.push({ seat: new Seat() })),
+  }
+  const [a] = await startAll(machine)
+  await sim.until(Promise.all(Array.from({ length: 101 }, (_, i) => a.send(i === 100))))
   await start('d', machine)
   expect(reports).toEqual([expect.stringMatching(/^TUTTI_LOSSY_SNAPSHOT.*state.rows\[0\].seat is an instance of Seat/)])
 })
 
 test('a replay gives apply the same origin as the delivery', { tags: 'slow' }, async () => {
-  allowWarnings('TUTTI_LOSSY_SNAPSHOT')
   const { sim, startAll, cutPower } = servers(LOGS)
   const machine = { initial: () => null, apply: (_state, _change, origin) => origin }
   const [a] = await startAll(machine)
@@ -68,18 +71,6 @@ describe('with logs, the initial state', () => {
     cutPower()
     expect([(await startAll(shopWith(5)))[0].state, reports]).toEqual([{ free: 10 }, []])
   })
-
-  test.each([
-    ['state.seat is an instance of Seat', () => ({ seat: new Seat() })],
-    ['has the accessor total', () => Object.defineProperty({}, 'total', { get: () => 1, enumerable: true })],
-    ['state.log: a function', () => ({ log: console.log })],
-    ['messageBytesMax', () => 'x'.repeat(70_000)],
-  ])('comes from initial() with a warning if %s', async (why, initial) => {
-    allowWarnings('TUTTI_INITIAL_UNRECORDED', 'TUTTI_LOSSY_SNAPSHOT')
-    const { start, reports } = servers({ ...LOGS, servers: 1, limits: { messageBytesMax: 65_536 } })
-    expect((await start('a', { initial, apply() {} })).state).toStrictEqual(initial())
-    expect(reports.at(-1)).toMatch(new RegExp(`^TUTTI_INITIAL_UNRECORDED.*${why}`))
-  })
 })
 
 test('a checkpoint borrows a state that only another server has open', { tags: 'slow' }, async () => {
@@ -111,9 +102,29 @@ describe('apply', () => {
     ])
   })
 
-  test.each([false, 3])('that returns %s for an object gets a warning', async value => {
-    allowWarnings('TUTTI_STATE_REPLACED')
-    expect(await applying(() => value)).toEqual([value, expect.stringMatching(/^TUTTI_STATE_REPLACED.*apply.*reply/)])
+  test.each([
+    ['a number', state => (state.free -= 1)],
+    ['a boolean', state => state.free-- > 0],
+    ['a string', state => `${state.free--}`],
+    ['an array', state => [state.free--]],
+    ['a Map', state => new Map().set(1, state.free--)],
+    ['a Set', state => new Set().add(state.free--)],
+  ])('that returns %s for an object is an error, and keeps the state', async (kind, apply) => {
+    const report = expect.stringMatching(`^ERR_TUTTI_LISTENER.*returned ${kind}.*braces`)
+    expect(await applying(apply)).toEqual([{ free: 99 }, report, 'ERR_TUTTI_LISTENER'])
+  })
+
+  test.each([null, { free: 1 }])('may replace an object by %o', async next => {
+    expect(await applying(() => next)).toEqual([next])
+  })
+
+  test('that returns a number keeps the state in a replay too', async () => {
+    allowWarnings('TUTTI_BAD_CHANGE')
+    const { sim, start, cutPower } = servers({ ...LOGS, servers: 1 })
+    const machine = { initial: () => [], apply: (orders, order) => orders.push(order) }
+    await expect(sim.until((await start('a', machine)).send('figs'))).rejects.toThrow('returned a number')
+    cutPower('a')
+    expect((await start('a', machine)).state).toEqual(['figs'])
   })
 
   test('that throws is named, with its state', async () => {
@@ -129,7 +140,7 @@ describe('copies that differ', { tags: 'slow' }, () => {
   async function changed(machine) {
     const world = servers()
     const [a] = await world.startAll(machine)
-    await world.sim.until(a.send(1, { id: 'x' }))
+    await world.sim.until(a.send(1, { id: 'x' })).catch(error => expect(error.message).toContain('Seat'))
     await world.sim.run(100)
     const scope = { states: [], seats: [], missingServers: 0 }
     const verify = async () =>

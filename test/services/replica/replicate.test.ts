@@ -185,8 +185,8 @@ describe('a replicated state', () => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     const log: string[] = []
     a.on('error', ({ message }) => log.push(message))
-    const jobs = { initial: () => ({ job: () => {} }), apply: () => undefined }
-    await sim.until(a.replicate('jobs', jobs))
+    const jobs = { initial: () => ({}), apply: () => undefined }
+    Object.assign((await sim.until(a.replicate('jobs', jobs))).state, { job() {} })
     const error = { code: 'ERR_TUTTI_STATE', message: expect.stringMatching(/jobs: snapshot failed at a: .*function/i) }
     await expect(sim.until(b.replicate('jobs', jobs))).rejects.toMatchObject(error)
     expect(log).toEqual([expect.stringMatching(/function/i)])
