@@ -96,11 +96,12 @@ test('a pipe makes and answers requests', async () => {
   expect(await pipe.ended).toBe(0)
 })
 
-test('tutti pub warns if empty input replaces a retained value', async () => {
-  const { tutti } = await shop()
-  const warning = expect.stringContaining('standard input is empty, so the retained value of q becomes ""')
-  expect(await tutti('pub', ['q', '-', '--retain'], '')).toMatchObject({ code: 0, stderr: warning })
-  expect((await tutti('sub', ['q', '--count', '1', '--json'])).stdout).toContain('"data":""')
+test('tutti pub keeps a retained value if the input is empty', async () => {
+  const { bus, tutti } = await shop()
+  await bus.publish('q', 1, { retain: true })
+  const refusal = { code: 2, stderr: expect.stringContaining('standard input is empty') }
+  expect(await tutti('pub', ['q', '-', '--retain'], '')).toMatchObject(refusal)
+  expect((await bus.subscribe('q').next()).value.data).toBe(1)
   expect(await tutti('pub', ['q', '""', '--retain'])).toMatchObject({ code: 0, stderr: '' })
   expect(await tutti('pub', ['q', '-'], '')).toMatchObject({ code: 0, stderr: '' })
 })

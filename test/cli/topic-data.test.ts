@@ -7,9 +7,9 @@ import { runHere } from './run-here.js'
 
 const BOM = '\ufeff'
 
-async function fromInput(text: string): Promise<unknown> {
+async function fromInput(text: string, isRetained = false): Promise<unknown> {
   const stdin = vi.spyOn(process, 'stdin', 'get').mockReturnValue(Readable.from([Buffer.from(`${text}\n`)]))
-  return dataOf('-').finally(() => stdin.mockRestore())
+  return dataOf('-', isRetained).finally(() => stdin.mockRestore())
 }
 
 const refusalOf = (data: Promise<unknown>): Promise<string> =>
@@ -20,6 +20,15 @@ const refusalOf = (data: Promise<unknown>): Promise<string> =>
       return message
     },
   )
+
+test('blank data is refused as a retained value, unless it is written as JSON', async () => {
+  for (const text of ['', ' \n', BOM]) {
+    expect(await refusalOf(fromInput(text, true))).toContain('standard input is empty')
+    expect(await refusalOf(dataOf(text, true))).toContain('the data is empty')
+  }
+  expect([await fromInput('""', true), await dataOf('""', true), await fromInput('')]).toEqual(['', '', ''])
+  expect((await runHere('pub', 'shop', 'prices', '', '--retain', '--interface', '127.0.0.1')).stderr).toContain('erase')
+})
 
 describe.each([
   ['an argument', dataOf],

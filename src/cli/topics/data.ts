@@ -15,10 +15,19 @@ const ENDS_EARLY = 'it ends too early'
 /** The end of those messages of `JSON.parse` that do not quote the text. */
 const POSITION = / at position (\d+) \(line \d+ column \d+\)$/
 
-/** The value that an argument stands for. @throws TuttiError if it is broken JSON, or if the input is not text */
-export async function dataOf(argument: string): Promise<unknown> {
+/**
+ * The value that an argument stands for.
+ * @param isRetained  whether the value replaces a retained one
+ * @throws TuttiError if it is broken JSON, if the input is not text, or if a retained value would be blank
+ */
+export async function dataOf(argument: string, isRetained = false): Promise<unknown> {
   const isInput = argument === '-'
   const text = isInput ? textOf(await readInput()) : argument
+  // That is what a failed command leaves, before the pipe or in `"$(COMMAND)"`.
+  if (isRetained && text.trim() === '') {
+    const problem = `${isInput ? 'standard input' : 'the data'} is empty, and would erase the retained value`
+    throw new TuttiError('ERR_TUTTI_OPTION', `${problem}. To retain an empty string, pass '""' as the data`)
+  }
   // `"$(cat FILE)"` keeps the file's byte order mark.
   const json = text.replace(/^\ufeff/, '')
   const mistake = mistakeIn(json)
