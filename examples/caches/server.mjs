@@ -9,9 +9,6 @@ const group = await join('shop', { leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure
 const bus = new TopicBus(group)
 const cache = new Cacheable({ ttl: '1h', sync: { qified: bus.cacheable() } })
 
-// This web server was cut off from the others and has missed their changes, so its entries may be stale.
-bus.on('missed', () => cache.clear())
-
 const server = createServer(async (request, response) => {
   if (request.method === 'PUT') await cache.set(request.url, await text(request))
   response.end(`${(await cache.get(request.url)) ?? 'not in the cache'}\n`)

@@ -5,13 +5,15 @@ import { TopicBus } from 'tutti/bus'
 
 const group = await join('market', { leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
 const bus = new TopicBus(group)
+// If a failure interrupts a quote, the next one makes up for it.
+const options = { retain: true, lost: () => {} }
 const prices = new Map(process.argv.slice(2).map(symbol => [symbol, 100]))
 
 for (;;) {
   for (const [symbol, last] of prices) {
     const price = last * (1 + (Math.random() - 0.5) / 100)
     prices.set(symbol, price)
-    if (!group.signal.aborted) await bus.publish(`quotes.${symbol}`, { price, at: new Date() }, { retain: true })
+    if (!group.signal.aborted) await bus.publish(`quotes.${symbol}`, { price, at: new Date() }, options)
   }
   await delay(100)
 }

@@ -14,7 +14,7 @@ const OF_GROUP = new WeakMap<EventEmitter, Map<string, SharedListener>>()
  * Like `group.on`, but all integrations share one listener for each event. Node.js would take the listeners of eleven
  * buses for a leak. Returns a function that removes the listener.
  */
-export function listenTo<Name extends 'left' | 'blocked' | 'quorum' | 'leader'>(
+export function listenTo<Name extends 'left' | 'quorum' | 'leader'>(
   group: Group,
   name: Name,
   listener: (...args: GroupEvents[Name]) => void,

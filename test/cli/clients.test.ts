@@ -73,7 +73,7 @@ test('tutti chat --client does not advise /reform, which only a voter can do', a
 
 test.each(['SIGTERM', 'SIGKILL'] as const)('a client pipe confirms nothing after %s of the servers', async signal => {
   const servers = new Servers()
-  const flags = ['orders', ...servers.network, '--client', '--map', 'orders', '--no-queue']
+  const flags = ['orders', ...servers.network, '--client', '--map', 'orders']
   const early = new PipeProcess('early', flags)
   await servers.start()
   const add = { op: 'add', key: 'k', value: 1 }
@@ -93,6 +93,19 @@ test.each(['SIGTERM', 'SIGKILL'] as const)('a client pipe confirms nothing after
   await servers.start()
   expect(await held).toMatchObject({ added: false })
   expect(await resultOf(early, add)).toMatchObject({ added: false })
+})
+
+test('a pipe queues its publications only with --queue', async () => {
+  const servers = new Servers()
+  const flags = ['orders', ...servers.network, '--client']
+  const pipes = ['--queue', '--no-queue'].map(flag => new PipeProcess(flag.slice(2), [...flags, flag]))
+  await servers.start()
+  const publish = () => Promise.all(pipes.map(pipe => resultOf(pipe, { op: 'publish', topic: 't', data: 1 })))
+  expect(await publish()).toMatchObject([{ event: 'published' }, { event: 'published' }])
+  await servers.stop('SIGKILL')
+  const late = { op: 'publish', topic: 't', data: 2 }
+  expect(await resultOf(pipes[0], late)).toMatchObject({ event: 'published' })
+  expect(await resultOf(pipes[1], { ...late, timeoutMs: 500 })).toMatchObject({ code: 'ERR_TUTTI_ABORTED' })
 })
 
 test('a pipe with --no-receive gets no messages to the group, but everything that it asks for', async () => {

@@ -1,5 +1,5 @@
 import { type Group, pack } from 'tutti'
-import { TopicBus } from 'tutti/bus'
+import { type BusOptions, TopicBus } from 'tutti/bus'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
@@ -18,9 +18,9 @@ function follow(bus: TopicBus): unknown[] {
   return log
 }
 
-async function busesOf(names: readonly string[]) {
+async function busesOf(names: readonly string[], options: BusOptions = {}) {
   const groups = await membersOf(sim, names)
-  const buses = groups.map(group => new TopicBus(group))
+  const buses = groups.map(group => new TopicBus(group, options))
   return { groups, buses, logs: buses.map(follow) }
 }
 
@@ -111,8 +111,8 @@ describe('without contact to the others, a topic bus', () => {
     }
   }
 
-  test('does not let the caller wait, and publishes when it is back', { tags: 'slow' }, async () => {
-    const { groups, buses, logs } = await busesOf(['a', 'b', 'c'])
+  test('with queue: true does not let the caller wait, and publishes when it is back', async () => {
+    const { groups, buses, logs } = await busesOf(['a', 'b', 'c'], { queue: true })
     const heal = sim.partition(['c'])
     const [first] = [buses[2].publish('news', 'in the cut')]
     await sim.until(first, 2_000)

@@ -15,12 +15,25 @@ beforeEach(() => {
 
 const KEYS = Array.from({ length: 50 }, (_, i) => `key ${i}`)
 
+/** Cuts c off, and returns when it is back. */
+async function whileCutOff(groups: readonly Group[], act: () => Promise<unknown>): Promise<void> {
+  const heal = sim.partition(['c'])
+  await act()
+  await sim.runUntil(() => groups[0].view.members.length === 2)
+  heal()
+  await sim.runUntil(() => groups.every(({ view }) => view.members.length === 3))
+  await sim.run(500)
+}
+
+function errorsOf(group: Group): string[] {
+  const codes: string[] = []
+  group.on('error', ({ code }) => codes.push(code))
+  return codes
+}
+
 describe('cacheable', () => {
   function cacheOf(group: Group): Cacheable {
-    const bus = new TopicBus(group)
-    const cache = new Cacheable({ ttl: '1h', sync: { qified: bus.cacheable() } })
-    bus.on('missed', () => cache.clear())
-    return cache
+    return new Cacheable({ ttl: '1h', sync: { qified: new TopicBus(group).cacheable() } })
   }
 
   const valuesOf = (cache: Cacheable) => sim.until(cache.getMany(KEYS))
@@ -94,7 +107,44 @@ describe('cacheable', () => {
     expect(stored).toEqual(ids)
   })
 
-  test('has no outdated value after a member was cut off', { tags: 'slow' }, async () => {
+  test('has no outdated value after the queue of another member has overflowed', async () => {
+    const groups = await membersOf(sim, ['a', 'b', 'c'], { limits: { waitingSendsMax: 3 } })
+    const errors = errorsOf(groups[2])
+    const [a, , c] = groups.map(cacheOf)
+    const keys = KEYS.slice(0, 8)
+    for (const key of keys) await sim.until(a.set(key, 'old'))
+    await whileCutOff(groups, async () => {
+      for (const key of keys) await sim.until(c.set(key, 'new'))
+    })
+    expect(await a.getMany(keys)).toEqual(keys.map(() => undefined))
+    expect(errors).toContain('ERR_TUTTI_OVERFLOW')
+  })
+
+  test('has no outdated value after a burst of changes has overflowed the queue', { tags: 'slow' }, async () => {
+    const groups = await membersOf(sim, ['a', 'b'], { limits: { waitingSendsMax: 3, windowBytesMax: 16_384 } })
+    const errors = errorsOf(groups[0])
+    const [a, b] = groups.map(cacheOf)
+    for (const key of KEYS) await sim.until(a.set(key, 'old'))
+    await sim.until(Promise.all(KEYS.map(key => a.set(key, 'new'.repeat(2_000)))))
+    await sim.run(1_000)
+    expect(await valuesOf(b)).not.toContain('old')
+    expect(errors).toEqual(['ERR_TUTTI_OVERFLOW'])
+  })
+
+  test('evicts the keys of each namespace after a gap, and keeps the later ones', { tags: 'slow' }, async () => {
+    const groups = await membersOf(sim, ['a', 'b', 'c'])
+    const [[a], , [c, other]] = groups.map(group => {
+      const qified = new TopicBus(group).cacheable()
+      return ['x.*', 'y'].map(namespace => new Cacheable({ namespace, sync: { qified } }))
+    })
+    await sim.until(Promise.all([a.set('price', 'old'), other.set('price', 'old')]))
+    await whileCutOff(groups, () => sim.until(a.set('price', 'new')))
+    await sim.until(a.set('later', 1))
+    await sim.run(10)
+    expect([await c.getMany(['price', 'later']), await other.get('price')]).toEqual([[undefined, 1], undefined])
+  })
+
+  test('has no outdated value after a member was cut off', async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const caches = groups.map(cacheOf)
     await sim.until(Promise.all(KEYS.slice(0, 3).map(key => caches[0].set(key, 'old'))))
@@ -117,18 +167,13 @@ describe('cacheable', () => {
 })
 
 describe('bentocache', () => {
-  function cacheOf(group: Group) {
-    const bus = new TopicBus(group)
-    const cache = new BentoCache({
-      default: 'memory',
-      stores: { memory: bentostore().useL1Layer(memoryDriver()).useBus(bus.bentocache()) },
-    })
-    bus.on('missed', () => cache.clear())
-    return cache
+  function cacheOf(group: Group, prefix?: string, store = bentostore()) {
+    const memory = store.useL1Layer(memoryDriver()).useBus(new TopicBus(group).bentocache())
+    return new BentoCache({ default: 'memory', stores: { memory }, ...(prefix && { prefix }) })
   }
 
   test('drops a value at the other members, but not at the one that has written it', async () => {
-    const [a, b] = (await membersOf(sim, ['a', 'b'])).map(cacheOf)
+    const [a, b] = (await membersOf(sim, ['a', 'b'])).map(group => cacheOf(group))
     await sim.until(a.set({ key: 'price', value: 1 }))
     await sim.until(b.set({ key: 'price', value: 2 }))
     await sim.run(10)
@@ -136,17 +181,60 @@ describe('bentocache', () => {
     await Promise.all([a, b].map(cache => cache.disconnect()))
   })
 
-  test('has no outdated value after a member was cut off', { tags: 'slow' }, async () => {
+  test.for([undefined, 'shop:eu'])('has no outdated value after a member was cut off; prefix: %s', async prefix => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
-    const caches = groups.map(cacheOf)
-    await sim.until(caches[2].set({ key: 'price', value: 'old' }))
-    const heal = sim.partition(['c'])
-    await sim.until(caches[0].set({ key: 'price', value: 'new' }))
-    heal()
-    await sim.runUntil(() => groups.every(({ view }) => view.members.length === 3))
+    const [a, b, c] = groups.map(group => cacheOf(group, prefix))
+    await sim.until(c.set({ key: 'price', value: 'old' }))
+    await sim.until(c.namespace('users').set({ key: 'anna', value: 'old' }))
+    await sim.until(b.set({ key: 'kept', value: 1 }))
+    await whileCutOff(groups, () => sim.until(a.set({ key: 'price', value: 'new' })))
+    const values = [c.get({ key: 'price' }), c.namespace('users').get({ key: 'anna' }), b.get({ key: 'kept' })]
+    expect(await Promise.all(values)).toEqual([undefined, undefined, 1])
+    await Promise.all([a, b, c].map(cache => cache.disconnect()))
+  })
+
+  test.for([
+    [undefined, undefined],
+    ['shop', 'old'],
+  ])('evicts what it has only read from the second layer; prefix: %s', { tags: 'slow' }, async ([prefix, early]) => {
+    const groups = await membersOf(sim, ['a', 'b', 'c'])
+    const shared = memoryDriver().factory({ prefix: 'shared' } as never)
+    const second = { options: {}, factory: () => shared } as never
+    const a = cacheOf(groups[0], prefix, bentostore().useL2Layer(second))
+    await sim.until(a.set({ key: 'price', value: 'old' }))
     await sim.run(100)
-    expect(await caches[2].get({ key: 'price' })).toBeUndefined()
-    await Promise.all(caches.map(cache => cache.disconnect()))
+    const c = cacheOf(groups[2], prefix, bentostore().useL2Layer(second))
+    expect(await c.get({ key: 'price' })).toBe('old')
+    await whileCutOff(groups, () => sim.until(a.delete({ key: 'price' })))
+    // Only a change tells the adapter a prefix other than the default.
+    expect(await c.get({ key: 'price' })).toBe(early)
+    await sim.until(a.set({ key: 'other', value: 1 }))
+    await sim.run(100)
+    expect(await c.get({ key: 'price' })).toBeUndefined()
+    await Promise.all([a, c].map(cache => cache.disconnect()))
+  })
+
+  test('has no outdated value after the queue of another member has overflowed', async () => {
+    const groups = await membersOf(sim, ['a', 'b', 'c'], { limits: { waitingSendsMax: 3 } })
+    const errors = errorsOf(groups[2])
+    const [a, c] = [groups[0], groups[2]].map(group => cacheOf(group))
+    const keys = KEYS.slice(0, 8)
+    for (const key of keys) await sim.until(a.set({ key, value: 'old' }))
+    await whileCutOff(groups, async () => {
+      for (const key of keys) await sim.until(c.set({ key, value: 'new' }))
+    })
+    expect(await Promise.all(keys.map(key => a.get({ key })))).toEqual(keys.map(() => undefined))
+    expect(errors).toContain('ERR_TUTTI_OVERFLOW')
+    await Promise.all([a, c].map(cache => cache.disconnect()))
+  })
+
+  test('takes the name of its store literally', async () => {
+    const [a, b] = (await membersOf(sim, ['a', 'b'])).map(group => new TopicBus(group).bentocache().factory())
+    const log: unknown[] = []
+    await b.setId('b').subscribe('stores.*', payload => void log.push(payload))
+    for (const topic of ['stores.a', 'stores.*']) await sim.until(a.publish(topic, { namespace: topic }))
+    await sim.run(10)
+    expect(log).toEqual([{ namespace: 'stores.*' }])
   })
 })
 
@@ -169,6 +257,30 @@ describe('graphql-subscriptions', () => {
     const next = prices.next()
     await prices.return(undefined)
     expect(await next).toEqual({ value: undefined, done: true })
+  })
+
+  test('a trigger is literal', async () => {
+    const [pubsub] = (await membersOf(sim, ['a'])).map(group => new TopicBus(group).graphql())
+    const log: unknown[] = []
+    await pubsub.subscribe('q.*', payload => log.push(payload))
+    const payloads = pubsub.asyncIterableIterator('q.*')
+    for (const trigger of ['q.a', 'q.*']) await sim.until(pubsub.publish(trigger, trigger))
+    expect([log, (await payloads.next()).value]).toEqual([['q.*'], 'q.*'])
+  })
+
+  test('a payload is queued without a quorum, unless the bus has queue: false', { tags: 'slow' }, async () => {
+    const groups = await membersOf(sim, ['a', 'b', 'c'])
+    const resolved: unknown[] = []
+    await whileCutOff(groups, async () => {
+      for (const queue of [false, undefined])
+        void new TopicBus(groups[2], { queue })
+          .graphql()
+          .publish('x', 1)
+          .then(() => resolved.push(queue))
+      await sim.run(3_000)
+      expect(resolved).toEqual([undefined])
+    })
+    expect(resolved).toEqual([undefined, false])
   })
 
   test('a listener has a number, with which it ends', async () => {

@@ -12,12 +12,12 @@ const MIB = 1_048_576
 /** Six fit into 64 MiB. */
 const FRAME = new Uint8Array(10 * MIB)
 
-describe('a publisher that is cut off', () => {
+describe('a publisher with queue: true that is cut off', () => {
   async function cutOff(options: JoinOptions = {}) {
     const sim = newWorld()
     const remedies: string[] = []
     const [, group] = await membersOf(sim, ['a', 'b'], { ...options, waiting: ({ remedy }) => remedies.push(remedy) })
-    const bus = new TopicBus(group)
+    const bus = new TopicBus(group, { queue: true })
     await sim.run(200)
     sim.partition(['b'])
     const resolved: number[] = []

@@ -1,12 +1,23 @@
+import { setImmediate } from 'node:timers/promises'
 import type { JoinOptions } from 'tutti'
-import { type PublishOptions, type SubscribeOptions, TopicBus } from 'tutti/bus'
+import { type BusOptions, type PublishOptions, type SubscribeOptions, TopicBus } from 'tutti/bus'
 import { describe, expect, test } from 'vitest'
+import { FORMS } from '../contract/forms.js'
+import { Site } from '../contract/site.js'
 import { newWorld } from '../setup/world.js'
+import { allowWarnings, FAULT_WARNINGS, warningsOf } from '../warnings/warnings.js'
 
 const RETAIN = { retain: true }
+const QUEUE = { queue: true }
+
+const outcomeOf = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => 'resolved',
+    ({ code }) => code,
+  )
 
 /** Three servers, of which c can be cut off. */
-async function world(options: JoinOptions = {}) {
+async function world(options: JoinOptions = {}, busOptions: BusOptions = {}) {
   const sim = newWorld()
   const warnings: string[] = []
   const logger = {
@@ -18,7 +29,7 @@ async function world(options: JoinOptions = {}) {
   const join = (name: string, own: JoinOptions = {}) =>
     sim.join('app', { name, servers: 3, logger, ...options, ...own } as JoinOptions)
   const groups = await Promise.all([...'abc'].map(name => join(name)))
-  const [a, b, c] = groups.map(group => new TopicBus(group))
+  const [a, b, c] = groups.map(group => new TopicBus(group, busOptions))
   const cutOff = async () => {
     sim.partition(['c'])
     await sim.runUntil(() => groups[0].view.members.length === 2 && !c.hasQuorum)
@@ -36,8 +47,8 @@ async function world(options: JoinOptions = {}) {
 }
 
 describe('publish', () => {
-  test('waits for the others before the lease has begun', async () => {
-    const { sim, groups, a } = await world()
+  test('with queue: true waits for the others before the lease has begun', async () => {
+    const { sim, groups, a } = await world({}, QUEUE)
     const log: unknown[] = []
     a.subscribe('x', data => log.push(data))
     sim.pause('b', 100)
@@ -45,17 +56,17 @@ describe('publish', () => {
     expect([groups[0].hasQuorum, a.hasQuorum, log]).toEqual([false, true, [1, 'resolved']])
   })
 
-  test('resolves if the quorum is lost before the lease has begun', { tags: 'slow' }, async () => {
-    const { sim, groups, c } = await world()
+  test('with queue: true resolves if the quorum is lost before the lease has begun', { tags: 'slow' }, async () => {
+    const { sim, groups, c } = await world({}, QUEUE)
     const published = c.publish('x', 1, RETAIN)
     sim.partition(['c'])
     await sim.until(published)
     expect(groups[2].internals.reachesQuorum).toBe(false)
   })
 
-  test('with queue: false waits through a partition, also on a bus that closes', { tags: 'slow' }, async () => {
-    const { sim, groups, a, c, cutOff, heal } = await world()
-    const strict = new TopicBus(groups[2], { queue: false })
+  test('waits through a partition, also on a bus that closes', { tags: 'slow' }, async () => {
+    const { sim, groups, a, c, cutOff, heal } = await world({}, QUEUE)
+    const strict = new TopicBus(groups[2])
     const [received, resolved]: unknown[][] = [[], []]
     a.subscribe('x', data => received.push(data))
     void strict.publish('x', 0).then(() => resolved.push(0))
@@ -70,20 +81,117 @@ describe('publish', () => {
     expect([resolved.sort().join(), received.sort().join()]).toEqual(['0,1,2,3', '0,1,2,4'])
   })
 
-  test('with queue: false waits while too few servers run, and says so', async () => {
+  test('waits while too few servers run, and says so', async () => {
     const reasons: string[] = []
     const { sim, groups, a, join } = await world({ waiting: ({ reason }) => reasons.push(reason) })
     for (const group of groups.slice(1)) await sim.until(group.leave())
-    const published = a.publish('x', 1, { queue: false })
+    const published = a.publish('x', 1)
     expect(await sim.until(Promise.race([published, sim.sleep(4_000).then(() => 'waits')]))).toBe('waits')
     expect(reasons).not.toEqual([])
     const b = await join('b')
     await sim.until(published)
     await sim.until(b.leave())
     await sim.run(100)
-    const last = a.publish('x', 2, { queue: false }).catch(({ code }) => code)
+    const last = a.publish('x', 2).catch(({ code }) => code)
     await sim.until(groups[0].leave())
     expect(await sim.until(last)).toBe('ERR_TUTTI_LEFT')
+  })
+
+  test('waits without a quorum, says why, and ends with its signal or when the member leaves', async () => {
+    const { sim, groups, c, cutOff } = await world({ logger: undefined })
+    await cutOff()
+    const outcomes: string[] = []
+    const signal = sim.timeout(4_000)
+    for (const options of [{ signal }, { signal, retain: true }, {}, RETAIN])
+      void outcomeOf(c.publish('x', 1, options)).then(outcome => outcomes.push(outcome))
+    await sim.run(3_900)
+    expect(outcomes).toEqual([])
+    expect(await warningsOf('TUTTI_WAITING')).toContainEqual(expect.stringContaining('the group has lost its quorum'))
+    await sim.run(200)
+    expect(outcomes.splice(0)).toEqual(['ERR_TUTTI_ABORTED', 'ERR_TUTTI_ABORTED'])
+    await sim.until(outcomeOf(groups[2].leave()))
+    await sim.run(10)
+    expect(outcomes).toEqual(['ERR_TUTTI_LEFT', 'ERR_TUTTI_LEFT'])
+  })
+
+  test.for(['servers', 'logs', 'serve', 'byzantine'] as const)(
+    'waits and says why, but not with queue: true, in the form %s',
+    { tags: 'slow' },
+    async form => {
+      allowWarnings(...FAULT_WARNINGS)
+      const site = new Site(FORMS[form], 1)
+      const [a, , c] = (await site.open()).map(group => new TopicBus(group))
+      const received: unknown[] = []
+      a.subscribe('x', data => received.push(data))
+      await site.run(2_000)
+      site.partition(['c'])
+      const queued = c.publish('x', 'queued', QUEUE)
+      const waiting = outcomeOf(c.publish('x', 'waiting'))
+      await site.until(queued, 4_000)
+      expect(await site.until(Promise.race([waiting, site.sleep(4_000).then(() => 'waits')]))).toBe('waits')
+      expect(await warningsOf('TUTTI_WAITING')).not.toEqual([])
+      await site.untilWhole()
+      expect(await site.until(waiting)).toBe('resolved')
+      await site.run(1_000)
+      expect(received).toEqual(['queued', 'waiting'])
+    },
+  )
+
+  test('with queue: true reports the message that a leaving member gives up', { tags: 'slow' }, async () => {
+    const { sim, groups, c, warnings, cutOff } = await world({}, QUEUE)
+    await cutOff()
+    await sim.until(c.publish('x', 1))
+    await sim.until(outcomeOf(groups[2].leave()))
+    await sim.run(10)
+    expect(warnings).toContainEqual(expect.stringContaining('a message of the bus was not published'))
+  })
+
+  test('keeps a limited number of messages for a program that does not await it', async () => {
+    const { c, cutOff } = await world({ limits: { waitingSendsMax: 2 } })
+    await cutOff()
+    for (const i of [1, 2]) void outcomeOf(c.publish('x', i))
+    expect(await outcomeOf(c.publish('x', 3))).toBe('ERR_TUTTI_OVERFLOW')
+  })
+
+  test('keeps a limited number of messages while the member is joining', async () => {
+    const bus = new TopicBus(new Promise(() => {}))
+    for (let i = 0; i < 10_000; i++) void bus.publish('x', i)
+    expect(await Promise.race([outcomeOf(bus.publish('x', 0)), setImmediate('waits')])).toBe('ERR_TUTTI_OVERFLOW')
+  })
+
+  test.for<[PublishOptions, string, number]>([
+    [{}, 'ERR_TUTTI_FATE_UNKNOWN', 1],
+    [RETAIN, 'ERR_TUTTI_FATE_UNKNOWN', 1],
+    [QUEUE, 'resolved', 2],
+  ])('with %o and a message in doubt ends as %s, and has %i arrivals', async ([options, outcome, arrivals]) => {
+    const { sim, a, c, join, heal } = await world({ log: { dir: 'log' } })
+    const received: unknown[] = []
+    a.subscribe('x', data => received.push(data))
+    await sim.until(c.publish('open', 1, RETAIN))
+    for (const other of 'ab') sim.cut(other, 'c')
+    const published = outcomeOf(c.publish('x', 1, options))
+    await sim.run(3_000)
+    // After another view, the group no longer tells c which of its messages were delivered.
+    sim.partition(['c'])
+    sim.crash('b')
+    await sim.run(1_000)
+    await join('b')
+    await heal()
+    expect([await sim.until(published), received.length]).toEqual([outcome, arrivals])
+  })
+
+  test('repeats a message that is certainly lost, but rejects a retained value that a later one replaces', async () => {
+    const { sim, a, c, cutOff, heal } = await world()
+    const received: unknown[] = []
+    a.subscribe('x', data => received.push(data))
+    await sim.until(c.publish('open', 1, RETAIN))
+    await sim.run(100)
+    sim.partition(['c'])
+    const calls = [c.publish('x', 1), c.publish('x', 2, RETAIN), c.publish('x', 3, RETAIN)].map(outcomeOf)
+    await cutOff()
+    await heal()
+    expect(await Promise.all(calls)).toEqual(['resolved', 'ERR_TUTTI_EXCLUDED', 'resolved'])
+    expect(received).toEqual([1, 3])
   })
 
   test('and the bus refuse wrong options', async () => {
@@ -97,12 +205,12 @@ describe('publish', () => {
   })
 })
 
-describe('a retained value of a member that was cut off', () => {
+describe('a queued retained value of a member that was cut off', () => {
   test.each<[string, JoinOptions]>([
     ['without logs', {}],
     ['with logs', { log: { dir: 'log' } }],
   ])('yields to what another member has retained meanwhile, %s', { tags: 'slow' }, async (_, options) => {
-    const { sim, a, c, warnings, cutOff, heal, retained } = await world(options)
+    const { sim, a, c, warnings, cutOff, heal, retained } = await world(options, QUEUE)
     await sim.until(Promise.all([c.publish('sent', 'first', RETAIN), a.publish('quiet', 'first', RETAIN)]))
     await sim.run(100)
     void c.publish('sent', 'old', RETAIN)
@@ -118,7 +226,7 @@ describe('a retained value of a member that was cut off', () => {
   })
 
   test('yields to a value that the member still received before its exclusion', async () => {
-    const { sim, groups, a, c, heal, retained } = await world()
+    const { sim, groups, a, c, heal, retained } = await world({}, QUEUE)
     await sim.until(Promise.all([a, c].map(bus => bus.publish('x', 'first', RETAIN))))
     await sim.run(100)
     for (const other of 'ab') sim.cut('c', other)
@@ -130,7 +238,7 @@ describe('a retained value of a member that was cut off', () => {
   })
 
   test('yields also if the member has no copy', { tags: 'slow' }, async () => {
-    const { sim, a, c, cutOff, heal, retained } = await world()
+    const { sim, a, c, cutOff, heal, retained } = await world({}, QUEUE)
     await cutOff()
     await sim.until(c.publish('x', 'old', RETAIN))
     await sim.until(a.publish('x', 'new', RETAIN))
@@ -139,7 +247,7 @@ describe('a retained value of a member that was cut off', () => {
   })
 
   test("wins if its call is still waiting, or if `lost` or 'missed' publishes it again", { tags: 'slow' }, async () => {
-    const { sim, a, c, cutOff, heal, retained } = await world()
+    const { sim, a, c, cutOff, heal, retained } = await world({}, QUEUE)
     const publish = (topic: string, options?: PublishOptions) => c.publish(topic, 'c', { retain: true, ...options })
     await sim.until(publish('first'))
     await cutOff()

@@ -6,7 +6,7 @@ import { TOPICS_MACHINE } from '../../src/services/machines/topics.js'
 import { ValueReader } from '../../src/services/msgpack/reader.js'
 import { ByzantineWorld } from '../setup/byzantine-world.js'
 import { membersOf, newWorld } from '../setup/world.js'
-import { allowWarnings, guardedLogger, warningsOf } from '../warnings/warnings.js'
+import { allowWarnings, guardedLogger } from '../warnings/warnings.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -178,14 +178,14 @@ describe('beyond highWaterMark', () => {
     await sim.until(progress.done)
   })
 
-  test('without a quorum, a loop of safe messages lets the member run, and any other one waits', {
+  test('without a quorum, a loop of queued messages lets the member run, and any other one waits', {
     tags: 'slow',
   }, async () => {
     const { buses } = await busesOf('abc', QUIET)
     sim.partition(['c'])
     await sim.runUntil(() => !buses[2].hasQuorum)
     await sim.run(1_000)
-    const [safe, fast] = [{}, FAST].map(options => flood(buses[2], 200, options))
+    const [safe, fast] = [{ queue: true }, FAST].map(options => flood(buses[2], 200, options))
     for (let i = 0; i < 1_000; i++) await undefined
     expect(safe.count).toBe(0)
     await sim.until(safe.done, 100)
@@ -311,9 +311,10 @@ describe('a retained value', () => {
     await sim.until(buses[0].publish('x', 1, RETAIN))
     await sim.run(10)
     const heal = sim.partition(['c'])
-    await sim.until(buses[2].publish('own', 1, RETAIN))
+    const queued = { ...RETAIN, queue: true }
+    await sim.until(buses[2].publish('own', 1, queued))
     await sim.runUntil(() => groups[0].view.members.length === 2)
-    await sim.until(Promise.all([buses[2].publish('own', 2, RETAIN), buses[0].publish('x', 2, RETAIN)]))
+    await sim.until(Promise.all([buses[2].publish('own', 2, queued), buses[0].publish('x', 2, RETAIN)]))
     heal()
     await sim.runUntil(() => log.includes('own=2'))
     await sim.run(100)
@@ -436,15 +437,11 @@ describe('mistakes', () => {
     for (const [call, text] of wrong) await expect((async () => call())(), text).rejects.toThrow(text)
   })
 
-  test('with a callback stay literal, and warn once', async () => {
+  test('with a plain function are refused', async () => {
     const [bus] = (await busesOf('a')).buses
-    const log: unknown[] = []
-    for (const topic of ['q.*', 'q.>']) bus.subscribe(topic, data => log.push(data))
-    await sim.until(Promise.all([bus.publish('q.a', 1), bus.publish('q.*', 2)]))
-    expect(log).toEqual([2])
-    expect(await warningsOf('TUTTI_LITERAL_TOPIC')).toEqual([
-      expect.stringContaining("bus.subscribe('q.*', { callback:"),
-    ])
+    for (const pattern of ['q.*', 'q.>', '*.a'])
+      expect(() => bus.subscribe(pattern, () => {})).toThrow(`bus.subscribe('${pattern}', { callback:`)
+    expect(() => bus.subscribe('q.a*', () => {})).not.toThrow()
   })
 })
 

@@ -11,7 +11,6 @@ import { warningsOf } from '../warnings/warnings.js'
 const failure = new TuttiError('ERR_TUTTI_STATE', 'it has failed')
 
 const CAUSES: [cause: string, code: string, act: (group: Group) => unknown][] = [
-  ['a literal topic', 'TUTTI_LITERAL_TOPIC', group => new TopicBus(Promise.resolve(group)).subscribe('a.*', () => {})],
   ['a failure of a recipe', 'ERR_TUTTI_STATE', group => report(group, 'the work', failure)],
   ['a failure of an integration', 'ERR_TUTTI_STATE', group => reporter(group)('the work', failure)],
   ['a rate limit that is opened twice', 'ERR_TUTTI_OPTION', group => [new TuttiStore(group), new TuttiStore(group)]],

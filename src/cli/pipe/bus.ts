@@ -13,7 +13,8 @@ export interface PipeBusFlags {
 export function addBusOptions(command: Command): void {
   command
     .option('--bus <name>', 'name of the bus for topics and their requests (default: bus)')
-    .option('--no-queue', 'without a quorum, `publish` and `clear` wait instead of queueing in memory')
+    .option('--queue', 'without a quorum, `publish` and `clear` succeed at once, and the message waits in memory')
+    .option('--no-queue', 'without a quorum, `publish` and `clear` wait (default)')
     .option(
       '--open-requests-max <n>',
       'how many requests to topics may be open at each responder, or Infinity (default: 256)',

@@ -37,7 +37,7 @@ async function publish(group: string, topic: string, text: string, flags: PubFla
   const data = await dataOf(text, retain)
   await withBus(group, flags, timeout * 1_000, async ({ bus, stopped, leftMs }) => {
     const signal = AbortSignal.timeout(Math.min(leftMs, 2 ** 31 - 1))
-    await abortable(bus.publish(topic, data, { retain, queue: false, signal }), stopped).catch(error => {
+    await abortable(bus.publish(topic, data, { retain, signal }), stopped).catch(error => {
       const problem = `the group has not confirmed the message within ${timeout} s; it may still arrive`
       throw signal.aborted ? new TuttiError('ERR_TUTTI_ABORTED', problem) : error
     })

@@ -1,9 +1,8 @@
 import { EventEmitter, on } from 'node:events'
 import { types } from 'node:util'
 import { TuttiError } from 'tutti'
-import type { ReportFailure } from '../reporter.js'
+import type { AdaptedBus } from './adapted-bus.js'
 import { UNREAD_BYTES_MAX } from './backlog.js'
-import type { AdaptedBus, SizedSubscriber } from './types.js'
 
 /** The methods of a `PubSubEngine` of `graphql-subscriptions`. */
 export interface PubSub {
@@ -14,9 +13,7 @@ export interface PubSub {
   asyncIterableIterator<T>(triggers: string | readonly string[]): AsyncIterableIterator<T>
 }
 
-type Listen = (topic: string, subscriber: SizedSubscriber) => () => void
-
-export function pubSub(bus: AdaptedBus, listen: Listen, report: ReportFailure): PubSub {
+export function pubSub(bus: AdaptedBus): PubSub {
   const subscriptions = new Map<number, () => void>()
   let lastId = 0
   const publish = async (trigger: string, payload: unknown) => bus.publish(trigger, withJsonForms(payload))
@@ -24,18 +21,21 @@ export function pubSub(bus: AdaptedBus, listen: Listen, report: ReportFailure): 
     publish(trigger, payload) {
       const published = publish(trigger, payload)
       // Resolvers rarely await the promise, and an unhandled rejection would end the process.
-      published.catch(error => report(`a payload of ${String(trigger)} was not published`, error))
+      published.catch(error => bus.report(`a payload of ${String(trigger)} was not published`, error))
       return published
     },
     async subscribe(trigger, onMessage) {
-      subscriptions.set(++lastId, bus.subscribe(trigger, onMessage))
+      subscriptions.set(
+        ++lastId,
+        bus.listen(trigger, payload => onMessage(payload)),
+      )
       return lastId
     },
     unsubscribe(id) {
       subscriptions.get(id)?.()
       subscriptions.delete(id)
     },
-    asyncIterableIterator: triggers => iterate(listen, [triggers].flat()),
+    asyncIterableIterator: triggers => iterate(bus, [triggers].flat()),
   }
 }
 
@@ -57,7 +57,7 @@ function withJsonForms(value: unknown, parents: readonly object[] = []): unknown
  * Iterates over the messages of several topics, starting with this call. Messages are buffered until `next` is called.
  * If too many are unread, the iterator throws after them, because one slow client must not slow the publishers down.
  */
-function iterate<T>(listen: Listen, topics: readonly string[]): AsyncIterableIterator<T> {
+function iterate<T>(bus: AdaptedBus, topics: readonly string[]): AsyncIterableIterator<T> {
   const emitter = new EventEmitter()
   const messages = on(emitter, 'message')
   let unreadBytes = 0
@@ -71,7 +71,7 @@ function iterate<T>(listen: Listen, topics: readonly string[]): AsyncIterableIte
       emitter.emit('error', new TuttiError('ERR_TUTTI_OVERFLOW', `${problem}. Subscribe again`))
     }
   }
-  const subscriptions = topics.map(topic => listen(topic, receive))
+  const subscriptions = topics.map(topic => bus.listen(topic, receive))
   const unsubscribeAll = (): void => {
     for (const unsubscribe of subscriptions.splice(0)) unsubscribe()
   }

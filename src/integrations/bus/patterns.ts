@@ -9,6 +9,15 @@ const isWildcard = (token: string): boolean => token === '*' || token === '>'
 
 export const hasWildcard = (topic: unknown): boolean => typeof topic === 'string' && topic.split('.').some(isWildcard)
 
+/** A plain function gets only the data, so it could not tell the topics of a pattern apart. */
+export function checkLiteralTopic(topic: string): void {
+  if (!hasWildcard(topic)) return
+  throw wrong(
+    `bus.subscribe with a plain function takes one topic, but ${inspect(topic)} is a pattern. ` +
+      `Write bus.subscribe(${inspect(topic)}, { callback: ({ topic, data }) => { ... } })`,
+  )
+}
+
 export function checkPattern(pattern: string): void {
   const tokens = tokensOf('a pattern', pattern)
   if (tokens.slice(0, -1).includes('>')) throw wrong(`'>' must be the last token of a pattern: ${inspect(pattern)}`)

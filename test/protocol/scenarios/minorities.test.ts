@@ -100,11 +100,11 @@ describe('a minority of the servers', () => {
     await world.until(leaving)
   })
 
-  test("says so, although a bus listens for 'blocked', and lets the bus queue", async () => {
+  test('says so, and lets a bus queue', async () => {
     const world = await servers('abc', { logger: undefined, waiting: undefined })
     await world.keepOnly('a', 'b')
     await world.runUntil(() => world.groups.a.hasQuorum)
-    const bus = new TopicBus(world.groups.a)
+    const bus = new TopicBus(world.groups.a, { queue: true })
     world.crash('b')
     await world.until(bus.publish('news', 1), 1_000)
     await world.run(2_500)
@@ -115,7 +115,7 @@ describe('a minority of the servers', () => {
     'drops a value retained %i ms into the partition if the majority has retained another',
     async ms => {
       const world = await servers('abc')
-      const [a, c] = [world.groups.a, world.groups.c].map(group => new TopicBus(group))
+      const [a, c] = [world.groups.a, world.groups.c].map(group => new TopicBus(group, { queue: true }))
       const lost = vi.fn()
       await world.until(c.publish('price', 1, { retain: true }))
       world.reject(['c'])

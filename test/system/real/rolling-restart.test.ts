@@ -18,7 +18,7 @@ const EVENTS = Array.from({ length: 50 }, (_, i) => i)
 /** A client that makes 100 requests a second. `stop` resolves with their distinct replies and errors. */
 async function gateway(port: number) {
   const group = await join('shop', { interface: '127.0.0.1', port, voter: false })
-  const bus = new TopicBus(group, { queue: false })
+  const bus = new TopicBus(group)
   const outcomes: Promise<unknown>[] = []
   const load = setInterval(() => outcomes.push(bus.request('order', outcomes.length).catch(String)), 10)
   const stop = async () => {
