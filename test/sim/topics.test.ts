@@ -121,7 +121,7 @@ test.each([
   ['has kept its quorum', true, 1, true],
   ['had lost its quorum when the call resolved, but was never excluded', false, 0, true],
   ['had lost its quorum when the call resolved, and was excluded', false, 1, false],
-])('a message arrives twice, and its publisher %s', (_, hasQuorum, life, isViolation) => {
+])('a queued message arrives twice, and its publisher %s', (_, hasQuorum, life, isViolation) => {
   const repeated = history()
   const atCall = { hasQuorum: true, quorumLosses: 0, life: 0 }
   repeated.calls[6].outcome = outcomeOf(atCall, { ...atCall, hasQuorum })
@@ -145,6 +145,25 @@ test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
       processes[0].life++
       receipts.push({ ...receipts[0], token: 7n })
     },
+  ],
+  [
+    'topic-at-most-once',
+    'received 6 twice',
+    ({ receipts, calls, processes }) => {
+      assign(calls[6], { isAtMostOnce: true, outcome: 'resolved' })
+      processes[0].life++
+      receipts.push({ ...receipts[5], token: 7n })
+    },
+  ],
+  [
+    'topic-at-most-once',
+    'published 6 twice',
+    ({ receipts, calls }) => assign(calls[6], { isAtMostOnce: true }) && assign(receipts[5], { token: 7n }),
+  ],
+  [
+    'topic-at-most-once',
+    'says that nobody has',
+    ({ calls }) => assign(calls[1], { outcome: 'ERR_TUTTI_EXCLUDED: no' }),
   ],
   ['topic-no-gap', "did not receive 1, and emitted no 'missed'", ({ receipts }) => receipts.splice(1, 1)],
   ['subscription-stream', 'a gap or a repeat', ({ yields }) => yields.splice(1, 1)],
@@ -194,6 +213,18 @@ test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
       processes[1].subscriptions.unshift({ ...subscription, yields: yields.slice(1) }),
   ],
   ['topic-refusal', 'could not publish 3', ({ calls }) => assign(calls[3], { outcome: 'ERR_TUTTI_STATE: broken' })],
+  [
+    'topic-refusal',
+    'could not publish 6',
+    ({ calls }) => assign(calls[6], { isAtMostOnce: true, outcome: 'ERR_TUTTI_FATE_UNKNOWN: without a separation' }),
+  ],
+  [
+    'topic-refusal',
+    'although it was queued',
+    ({ calls, processes }) =>
+      assign(processes[0], { life: 1 }) &&
+      assign(calls[6], { outcome: 'ERR_TUTTI_FATE_UNKNOWN: although it was queued' }),
+  ],
   ['topic-termination', 'still waits for 3', ({ calls }) => assign(calls[3], { outcome: undefined })],
   ['topic-termination', 'never received 6', ({ receipts }) => receipts.pop()],
 ])('%s reports: %s', (checker, text, spoil) => {

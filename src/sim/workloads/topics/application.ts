@@ -228,7 +228,7 @@ export class TopicsApplication implements Application {
     )
     const { life } = this.record
     const after = this.#token
-    const awaitsQuorum = safe && kind !== 'clear' && this.#scene.random.chance(0.25)
+    const awaitsQuorum = safe && kind !== 'clear' && this.#scene.random.chance(0.5)
     const call: TopicCall = {
       id,
       process,
@@ -238,6 +238,7 @@ export class TopicsApplication implements Application {
       order,
       safe,
       awaitsQuorum,
+      isAtMostOnce: awaitsQuorum && !this.process.isOld,
       mustYield: this.#hasCopy && !awaitsQuorum,
       step,
       after,
@@ -259,8 +260,8 @@ export class TopicsApplication implements Application {
     }
     calls.push(call)
     this.#pending.add(call)
-    const options = { retain: kind === 'retain', order, safe, ...(awaitsQuorum && { queue: false }) }
-    const result = kind === 'clear' ? bus.clear(topic) : bus.publish(topic, id, options)
+    const options = { retain: kind === 'retain', order, safe, queue: !awaitsQuorum }
+    const result = kind === 'clear' ? bus.clear(topic, { queue: true }) : bus.publish(topic, id, options)
     result.then(
       () => end(outcomeOf(atCall, standing())),
       (error: TuttiError) => {

@@ -59,6 +59,20 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     }
   },
 
+  /** A message without `queue: true` arrives at most once, and never if its call says that it was not delivered. */
+  *'topic-at-most-once'({ id: process, receipts }, { calls, ordered }) {
+    // No single subscriber may have got both, so the publisher also answers for the group's order.
+    for (const list of [receipts, ordered.filter(({ id }) => calls[id].process === process)]) {
+      const seen = new Set<number>()
+      for (const { id } of list.filter(({ id }) => calls[id].isAtMostOnce)) {
+        if (seen.has(id)) yield `${list === receipts ? 'received' : 'published'} ${id} twice`
+        seen.add(id)
+      }
+    }
+    for (const { id } of receipts)
+      if (calls[id].outcome?.startsWith('ERR_TUTTI_EXCLUDED')) yield `received ${id}, whose call says that nobody has`
+  },
+
   /** Between two events 'missed', a subscriber gets every message that another one gets. */
   *'topic-no-gap'({ receipts }, history) {
     const own = receipts.filter(({ id, isUndone }) => isOrdered(history.calls[id]) && !isUndone)
@@ -134,12 +148,14 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
       }
   },
 
-  /** A message with `queue: false` whose call has resolved reaches every member that stays in the group. */
+  /** A message without `queue: true` whose call has resolved reaches every member that stays in the group. */
   *'topic-confirmation'({ receipts, life, isFinal }, { calls }) {
     const first = receipts.find(({ id }) => isOrdered(calls[id]))?.token
     if (!isFinal || life > 0 || first === undefined) return
-    for (const { id, kind, awaitsQuorum, outcome, after = -1n } of calls) {
-      const isDue = awaitsQuorum && kind === 'plain' && (outcome === 'confirmed' || outcome === 'resolved')
+    for (const { id, kind, awaitsQuorum, isAtMostOnce, outcome, after = -1n } of calls) {
+      // The previous release also resolves a lost retained value that a later one replaces.
+      const isDue =
+        awaitsQuorum && (kind === 'plain' || isAtMostOnce) && (outcome === 'confirmed' || outcome === 'resolved')
       if (isDue && after >= first && !receipts.some(receipt => receipt.id === id))
         yield `never received ${id}, whose call has resolved`
     }
@@ -212,10 +228,14 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
       }
   },
 
-  /** No call fails while its member is in the group. */
-  *'topic-refusal'({ id }, { calls }) {
-    for (const call of calls)
-      if (call.process === id && call.outcome?.startsWith('ERR')) yield `could not publish ${call.id}: ${call.outcome}`
+  /** A call fails only if it lacks `queue: true`, and a separation of its member has interrupted it. */
+  *'topic-refusal'({ id, life }, { calls }) {
+    for (const call of calls) {
+      if (call.process !== id || !call.outcome?.startsWith('ERR')) continue
+      const codes = call.kind === 'retain' ? /^ERR_TUTTI_(FATE_UNKNOWN|EXCLUDED)/ : /^ERR_TUTTI_FATE_UNKNOWN/
+      const isInterrupted = call.isAtMostOnce && life > call.life && codes.test(call.outcome)
+      if (!isInterrupted) yield `could not publish ${call.id}: ${call.outcome}`
+    }
   },
 
   /** Every call ends, and in a healthy group every member gets every message. */

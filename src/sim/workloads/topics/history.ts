@@ -14,8 +14,10 @@ export interface TopicCall {
   readonly topic: string
   readonly order: Order
   readonly safe: boolean
-  /** Whether it has `queue: false`. */
+  /** Whether it is safe, and lacks `queue: true`. */
   readonly awaitsQuorum?: boolean
+  /** Whether the bus must not repeat it if it may have arrived. The previous release does. */
+  readonly isAtMostOnce?: boolean
   /** Whether it must yield to values that others retain while its member is out of the group. */
   readonly mustYield?: boolean
   /** The hosts in its member's view when it ended. */
