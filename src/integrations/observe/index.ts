@@ -4,7 +4,7 @@ import { warnOfForeignGroup } from '../../base/foreign-group.js'
 import { healthText } from '../../base/health.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import { LivePage } from './live-page.js'
-import { metricsText, watchBlocks } from './metrics.js'
+import { metricsText } from './metrics.js'
 import { type Listener, listener, type Responses, respond, respondJson, respondText } from './responses.js'
 import type { Surveyed } from './watch.js'
 
@@ -32,7 +32,6 @@ export function observe(group: Group | Promise<Group>): Listener {
   let responses = unavailable('this member has not joined the group yet')
   const begin = (member: Group) => {
     warnOfForeignGroup(member)
-    watchBlocks(member)
     const page = new LivePage(member)
     responses = { ...page.responses, ...responsesOf(member) }
     member.once('left', () => {

@@ -103,18 +103,6 @@ const stateSet = (label: string, states: readonly string[], current: string | nu
 const SEND_LIMITS: readonly SendLimit[] = ['network', 'reader', 'cap']
 const DISK_FAULTS: readonly DiskFault[] = ['hung', 'full', 'damaged']
 
-/** Reasons for which messages have waited for more than half a second. Filled by `watchBlocks`. */
-const blocks = new WeakMap<Group, Set<string>>()
-
-/** Starts tracking whether the group is blocked, which only its events report. */
-export function watchBlocks(group: Group): void {
-  if (blocks.has(group)) return
-  const reasons = new Set<string>()
-  blocks.set(group, reasons)
-  group.on('blocked', reason => reasons.add(reason))
-  group.on('unblocked', reason => reasons.delete(reason))
-}
-
 /** The members that `tutti_slow_reader` has named, the most recent last. */
 const namedReaders = new WeakMap<Group, readonly string[]>()
 const FORMER_NAMES_MAX = 64
@@ -220,7 +208,7 @@ export const METRICS: readonly Metric[] = [
     'blocked',
     'max',
     '1 if messages have waited for more than half a second',
-    ({ group }) => !!blocks.get(group)?.size,
+    ({ group }) => group.internals.reporter.isBlocked,
   ),
   gauge(
     'send_bytes_per_second',
@@ -388,7 +376,6 @@ function withoutHistogram(metric: Metric): Metric[] {
 function whenJoined(group: Group | Promise<Group>, add: (group: Group) => void): void {
   const begin = (member: Group) => {
     warnOfForeignGroup(member)
-    watchBlocks(member)
     add(member)
   }
   if ('then' in group) group.then(begin, error => warnOfFailure(undefined, 'no metrics of a group', error))

@@ -11,6 +11,7 @@ import { beforeEach, expect, test, vi } from 'vitest'
 import { METRICS, metricsText, sampleOf } from '../../../src/integrations/observe/metrics.js'
 import { Feed, lanOf, SlowReader } from '../../setup/traffic.js'
 import { membersOf, newWorld } from '../../setup/world.js'
+import { warningsOf } from '../../warnings/warnings.js'
 
 let sim: ReturnType<typeof newWorld>
 let group: Group
@@ -149,7 +150,7 @@ test.each([
   expect(reads.map(({ mock }) => mock.calls.length)).toEqual([2, 2])
 })
 
-test('a group that blocks is reported as blocked', { tags: 'slow' }, async () => {
+test('a group that blocks is reported as blocked, and its sends still warn', { tags: 'slow' }, async () => {
   const registry = new Registry()
   registerPrometheus(registry, group)
   const blocked = async () =>
@@ -160,6 +161,10 @@ test('a group that blocks is reported as blocked', { tags: 'slow' }, async () =>
   while (group.offer('x'.repeat(400)));
   await sim.run(800)
   expect(await blocked()).toBe(1)
+  await warningsOf('TUTTI_WAITING')
+  group.send('x').catch(() => {})
+  await sim.run(3_000)
+  expect(await warningsOf('TUTTI_WAITING')).toContainEqual(expect.stringContaining('send waits'))
 })
 
 test('a slow reader is named until it keeps up', { tags: 'slow' }, async () => {
