@@ -3,6 +3,7 @@ import { type Channel, type Message as Delivered, type Group, pack, TuttiError, 
 import { bound } from '../base/async-scope.js'
 import { warnOfForeignGroup } from '../base/foreign-group.js'
 import type { PacketId } from '../services/machines/mqtt/packet.js'
+import { jsonMethodOf } from '../services/msgpack/instances.js'
 import { Persistence } from './mqtt/persistence.js'
 import { type ReportFailure, reporter, warnOfFailure } from './reporter.js'
 
@@ -71,8 +72,10 @@ export class MQEmitterTutti extends LocalEmitter {
     const settle = (error?: Error): void => this.#take(id)?.(error)
     let bytes: Uint8Array
     try {
-      this.#checkTopic(message)
-      bytes = pack([id, message])
+      // The listeners get the JSON form, so that must have the topic.
+      const data = (jsonMethodOf(Object(message))?.call(message) ?? message) as Message
+      this.#checkTopic(data)
+      bytes = pack([id, data])
     } catch (error) {
       return queueMicrotask(() => settle(error as Error))
     }

@@ -2,7 +2,7 @@ import { deepStrictEqual } from 'node:assert'
 import { runInNewContext } from 'node:vm'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { copyValue, pack, packState, unpack, unpackState } from '../../src/services/msgpack/index.js'
+import { copyValue, pack, packChange, packState, unpack, unpackState } from '../../src/services/msgpack/index.js'
 import { byTier } from '../tier.js'
 import { nested, oldPack, oldUnpack, values } from './values.js'
 
@@ -47,11 +47,11 @@ describe('a packed value', () => {
     ])
   })
 
-  test('has the fields of an instance, or its JSON form if the contents are hidden', () => {
+  test('has the JSON form of an instance, or else its fields', () => {
     class Point {
       x = 1
       toJSON() {
-        return 'unused'
+        return 'point'
       }
     }
     class Price extends Money {
@@ -60,7 +60,54 @@ describe('a packed value', () => {
       }
     }
     const instances = [new Point(), new (class {})(), Object.create(null), new URL('urn:a'), new Price()]
-    deepStrictEqual(copyValue(instances), [{ x: 1 }, {}, {}, 'urn:a', 5])
+    deepStrictEqual(copyValue(instances), ['point', {}, {}, 'urn:a', 5])
+  })
+
+  class User {
+    name = 'Ann'
+    hash = 'x1'
+    toJSON() {
+      return { name: this.name }
+    }
+  }
+
+  test('lacks what `toJSON` hides, at any place, except in a snapshot', () => {
+    const shown = { name: 'Ann' }
+    const around = (user: unknown) => ({ user, list: [user], byKey: new Map([[1, user]]), all: new Set([user]) })
+    for (const encode of [pack, packChange]) deepStrictEqual(unpack(encode(around(new User()))), around(shown))
+    deepStrictEqual(unpack(packState(new User())), { name: 'Ann', hash: 'x1' })
+  })
+
+  test('follows the `toJSON` of a plain object or a collection, but not that of a date or of bytes', () => {
+    const toJSON = () => 'hidden'
+    const kept = () => [new Date(5), Buffer.from([1]), Uint8Array.of(1)]
+    const hiding = [{ hash: 1 }, [1], new Map([[1, 2]]), new Set([1])].map(each => Object.assign(each, { toJSON }))
+    deepStrictEqual(copyValue(hiding), Array(4).fill('hidden'))
+    deepStrictEqual(copyValue(kept().map(each => Object.assign(each, { toJSON }))), kept())
+  })
+
+  test('ignores a `toJSON` that was added to a built-in prototype', () => {
+    for (const { prototype } of [Object, Array, Map, Set]) {
+      Object.defineProperty(prototype, 'toJSON', { value: () => 'polyfill', configurable: true })
+      const value = { list: [new Map([[1, new Set([2])]])] }
+      const copy = copyValue(value)
+      Reflect.deleteProperty(prototype, 'toJSON')
+      deepStrictEqual(copy, value)
+    }
+  })
+
+  test('calls a `toJSON` once if it returns its own object or a copy', () => {
+    function itself(this: object) {
+      return this
+    }
+    function copy(this: object) {
+      return { ...this, hash: undefined }
+    }
+    deepStrictEqual(copyValue({ n: 1, toJSON: itself }), { n: 1 })
+    deepStrictEqual(copyValue({ n: 1, hash: 2, toJSON: copy }), { n: 1 })
+    const cyclic = { toJSON: itself, self: {} }
+    cyclic.self = cyclic
+    expect(() => pack(cyclic)).toThrow('circular')
   })
 
   const cycle: unknown[] = []

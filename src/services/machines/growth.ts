@@ -1,12 +1,12 @@
 // Whether a change would enlarge a built-in state, judged by the sender's copy if it has one.
 
-import { packState } from '../msgpack/index.js'
+import { encodeValue, STATE } from '../msgpack/index.js'
 import { BARRIER, type MapChange, type MapEntries } from './map.js'
 import { packedLength, type StoredValue } from './stored-value.js'
 import type { RetainedValues, TopicChange } from './topics.js'
 
 /** All numbers count the same, so that a counter can go on. */
-const bytesOf = (value: unknown): number => (typeof value === 'number' ? 8 : packState(value).length)
+const bytesOf = (value: unknown): number => (typeof value === 'number' ? 8 : encodeValue(value, STATE).length)
 const storedLength = (value: StoredValue): number => (typeof value === 'number' ? 8 : packedLength(value))
 
 export function growsMap(entries: MapEntries | undefined, change: MapChange): boolean {

@@ -1,6 +1,8 @@
 import { types } from 'node:util'
 import type { Container } from './types.js'
 
+const BUILT_IN_PROTOTYPES: readonly object[] = [Object.prototype, Array.prototype, Map.prototype, Set.prototype]
+
 /** By prototype. */
 const usesPrivate = new WeakMap<object, boolean>()
 
@@ -11,6 +13,17 @@ export function hidesContents(instance: object): boolean {
   if (Object.keys(instance).length > 0) return false
   const hasOtherFields = Reflect.ownKeys(instance).length > 0
   return hasOtherFields || Symbol.toStringTag in instance || 'toJSON' in instance || hasGetters(instance)
+}
+
+/**
+ * The `toJSON` by which an object is encoded, if there is one. Dates and bytes keep their types. A method that a library
+ * has added to a built-in prototype does not count, because it would also alter the messages of the protocols.
+ */
+export function jsonMethodOf(object: object): (() => unknown) | undefined {
+  const { toJSON } = object as { toJSON?: () => unknown }
+  if (typeof toJSON !== 'function') return undefined
+  if (ArrayBuffer.isView(object) || types.isDate(object) || types.isArrayBuffer(object)) return undefined
+  return BUILT_IN_PROTOTYPES.some(prototype => Reflect.get(prototype, 'toJSON') === toJSON) ? undefined : toJSON
 }
 
 /** Whether an object has a class of the application, or another one that decoding does not restore. */
