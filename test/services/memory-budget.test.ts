@@ -77,9 +77,9 @@ test('entries that a major collection has just missed do not pass for the applic
 test('the cache shrinks first, and overwritten values take none of it', async () => {
   const { sim, group, memory, map } = await budgetWorld()
   await sim.until(map.set('kept', {}))
-  const kept = map.get('kept')
-  for (let i = 0; i < 10; i++) await sim.until(map.set('busy', [TEXT]).then(() => map.get('busy')))
-  expect(map.get('kept')).toBe(kept)
+  const kept = map.peek('kept')
+  for (let i = 0; i < 10; i++) await sim.until(map.set('busy', [TEXT]).then(() => map.peek('busy')))
+  expect(map.peek('kept')).toBe(kept)
   memory.reach(0.8)
   expect([group.internals.memory.cache.bytes, map.get('kept'), await fill(sim, map, 1, 1)]).toEqual([0, {}, 1])
 })
@@ -148,8 +148,8 @@ test('values beyond a tenth of the heap are cached in free memory, and give way 
   const { sim, group, memory, map } = await budgetWorld()
   const keys = ['north', 'south', 'west']
   await sim.until(Promise.all(keys.map(key => map.set(key, Array(5_000).fill(0)))))
-  const copies = keys.map(key => map.get(key))
-  expect(keys.map((key, i) => map.get(key) === copies[i])).toEqual([true, true, true])
+  const copies = keys.map(key => map.peek(key))
+  expect(keys.map((key, i) => map.peek(key) === copies[i])).toEqual([true, true, true])
   const replay = vi
     .spyOn(group.internals.memory.states, 'transientBytes', 'get')
     .mockReturnValue(Number.POSITIVE_INFINITY)
@@ -157,7 +157,7 @@ test('values beyond a tenth of the heap are cached in free memory, and give way 
   expect(group.internals.memory.cache.bytes).toBe(0)
   replay.mockRestore()
   memory.reach(0.1)
-  expect(map.get('north')).toBe(map.get('north'))
+  expect(map.peek('north')).toBe(map.peek('north'))
   memory.reach(0.9)
   expect(group.internals.memory.cache.bytes).toBe(0)
 })
@@ -167,7 +167,7 @@ test('a member warns once if it decodes large values again and again', { tags: '
   const { sim, map } = await budgetWorld({ logger: { info() {}, warn: ({ code }) => codes.push(code) } })
   await sim.until(Promise.all(['north', 'south'].map(key => map.set(key, Array(50_000).fill(0)))))
   const warningsAfter = (reads: number) => {
-    for (let i = 0; i < reads; i++) expect([...map.values()]).toHaveLength(2)
+    for (let i = 0; i < reads; i++) for (const key of map.keys()) expect(map.peek(key)).toHaveLength(50_000)
     return [...codes]
   }
   expect([warningsAfter(2), warningsAfter(12)]).toEqual([[], ['TUTTI_NOT_CACHED']])

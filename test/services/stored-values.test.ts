@@ -121,35 +121,35 @@ test('the cache keeps the copies that were used last, within its limit', () => {
   const cache = new ValueCache(() => expect.fail('the values are small'))
   const [hot, cold, ...others] = Array.from({ length: 100 }, (_, id) => entryOf(storeValue({ id }), 1))
   cache.limit(5_000, 5_000)
-  const [hotCopy, coldCopy] = [cache.read(hot), cache.read(cold)]
+  const [hotCopy, coldCopy] = [cache.peek(hot), cache.peek(cold)]
   for (const entry of others) {
-    cache.read(entry)
-    expect([cache.read(hot) === hotCopy, cache.bytes <= 5_000]).toEqual([true, true])
+    cache.peek(entry)
+    expect([cache.peek(hot) === hotCopy, cache.bytes <= 5_000]).toEqual([true, true])
   }
-  expect(cache.read(cold)).not.toBe(coldCopy)
+  expect(cache.peek(cold)).not.toBe(coldCopy)
   cache.limit(-1, -1)
-  expect([cache.read(hot), cache.bytes, hot.copy]).toEqual([{ id: 0 }, 0, undefined])
+  expect([cache.peek(hot), cache.bytes, hot.copy]).toEqual([{ id: 0 }, 0, undefined])
 })
 
 test('small values take no more than their limit beside a large one', () => {
   const cache = new ValueCache(() => expect.fail('nothing is decoded twice'))
   const large = entryOf(storeValue(Array(500).fill(0)), 1)
   cache.limit(5_000, 100_000)
-  const copy = cache.read(large)
+  const copy = cache.peek(large)
   const largeBytes = cache.bytes
   for (let id = 0; id < 100; id++) {
-    cache.read(entryOf(storeValue({ id }), 1))
-    expect([cache.read(large) === copy, cache.bytes <= largeBytes + 5_000]).toEqual([true, true])
+    cache.peek(entryOf(storeValue({ id }), 1))
+    expect([cache.peek(large) === copy, cache.bytes <= largeBytes + 5_000]).toEqual([true, true])
   }
   cache.forget(large)
-  for (let id = 0; id < 100; id++) cache.read(entryOf(storeValue({ id }), 1))
+  for (let id = 0; id < 100; id++) cache.peek(entryOf(storeValue({ id }), 1))
   expect(cache.bytes).toBeLessThanOrEqual(5_000)
 })
 
 test('forgetting the last copy does not go through the places of all former ones', () => {
   const cache = new ValueCache(() => expect.fail('nothing is decoded twice'))
   const entries = Array.from({ length: 100 }, (_, id) => entryOf(storeValue({ id }), 1))
-  for (const entry of entries) cache.read(entry)
+  for (const entry of entries) cache.peek(entry)
   const fill = vi.spyOn(Array.prototype, 'fill')
   for (const entry of entries) cache.forget(entry)
   const fills = fill.mock.calls.length
@@ -163,10 +163,22 @@ test('a costly value is reported if it finds no room, but not for giving way now
   const entry = entryOf(storeValue('x'.repeat(400_000)), 1)
   for (let i = 0; i < 12; i++) {
     cache.limit(0, 2 << 20)
-    cache.read(entry)
+    cache.peek(entry)
     cache.limit(0, 0)
   }
   expect(onThrashing).not.toHaveBeenCalled()
-  for (let i = 0; i < 25; i++) cache.read(entry)
+  for (let i = 0; i < 25; i++) cache.peek(entry)
   expect(onThrashing).toHaveBeenCalledOnce()
+})
+
+test('a small value is cached from its second read on, and a large one only by `peek`', () => {
+  const cache = new ValueCache(() => expect.fail('nothing is decoded often'))
+  const [small, large] = [{ id: 1 }, Array(5_000).fill(0)].map(value => entryOf(storeValue(value), 1))
+  for (const entry of [small, large, large, large]) cache.read(entry)
+  expect(cache.bytes).toBe(0)
+  cache.read(small)
+  expect(cache.bytes).toBeGreaterThan(0)
+  cache.peek(small)
+  cache.forget(small)
+  expect(cache.bytes).toBe(0)
 })

@@ -1,6 +1,7 @@
 import type { EventEmitter } from 'node:events'
 import type { Group, Member } from 'tutti'
-import type { MapEffect, MapEntries, Removal } from '../../services/machines/map-entries.js'
+import type { MapEffect, MapEntries, MapEntry, Removal } from '../../services/machines/map-entries.js'
+import { cloneDecoded } from '../../services/memory/decoded-values.js'
 import { readFormer } from '../../services/memory/value-cache.js'
 import { SlicedQueue, visiting } from './sliced-queue.js'
 
@@ -47,11 +48,29 @@ export class MapListeners<V> {
 
   /** A method of its own, because V8 allocates for these closures as soon as their method is called. */
   #emitChanges(effects: readonly MapEffect[], from: Member): void {
-    const emit = ({ key, entry }: MapEffect): void =>
-      this.#emitNow('change', key, entry && this.#group.internals.memory.cache.read<V>(entry), from)
+    const emit = ({ key, entry }: MapEffect): void => this.#emitChange(key, entry, from)
     if (effects[0]?.cause === 'expired') this.#queue.add(visiting(effects, emit), effects.length)
     else if (this.#queue.isEmpty) effects.forEach(emit)
     else this.#queue.after(() => effects.forEach(emit))
+  }
+
+  /** `emit` would pass one object to all listeners, so that each would see what the earlier ones have done to it. */
+  #emitChange(key: string, entry: MapEntry | undefined, from: Member): void {
+    const value = entry && this.#group.internals.memory.cache.read<V>(entry)
+    if (typeof value !== 'object' || this.#map.listenerCount('change') < 2) this.#emitNow('change', key, value, from)
+    else this.#callEach(key, value, from)
+  }
+
+  #callEach(key: string, value: V, from: Member): void {
+    const listeners = this.#map.rawListeners('change')
+    try {
+      this.#group.internals.scope.run(() => {
+        for (const [i, listener] of listeners.entries())
+          listener.call(this.#map, key, i === listeners.length - 1 ? value : cloneDecoded(value), from)
+      })
+    } catch (error) {
+      this.#onListenerError(error)
+    }
   }
 
   /** These entries have gone with their owner. */
@@ -75,10 +94,14 @@ export class MapListeners<V> {
     try {
       this.#map.emit(event, ...args)
     } catch (error) {
-      // The replica of a Byzantine group reports it, so that a faulty member's value cannot end the process. No event
-      // is ever queued there, since entries have no lifetimes and no copy is discarded.
-      if (!this.#group.internals.hasLocks) throw error
-      this.#group.internals.reporter.onListenerError(error)
+      this.#onListenerError(error)
     }
+  }
+
+  #onListenerError(error: unknown): void {
+    // The replica of a Byzantine group reports it, so that a faulty member's value cannot end the process. No event is
+    // ever queued there, since entries have no lifetimes and no copy is discarded.
+    if (!this.#group.internals.hasLocks) throw error
+    this.#group.internals.reporter.onListenerError(error)
   }
 }

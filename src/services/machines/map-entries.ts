@@ -9,7 +9,7 @@ export interface MapEntry {
   readonly value: StoredValue
   /** The version of the state that wrote the entry. */
   readonly index: number
-  /** The decoded value, while the `ValueCache` has it. It is no part of the state. */
+  /** What the `ValueCache` has of the value. It is no part of the state. */
   copy: unknown
   readonly timer?: EntryTimer | undefined
   /** Only an ephemeral entry has an owner. */

@@ -5,7 +5,7 @@ import type { MemberContext } from '../../runtime/context.js'
 import { MQTT_PREFIX } from '../machines/adapters.js'
 import { StateSize } from '../machines/state-size.js'
 import { MemoryGauge, type MemoryPool } from './gauge.js'
-import { CACHE_BYTES_DEFAULT, ValueCache } from './value-cache.js'
+import { CACHE_BYTES_DEFAULT, type DecodingCause, ValueCache } from './value-cache.js'
 
 /** The share of the quota from which the memory is high. */
 const HIGH = 0.8
@@ -81,7 +81,7 @@ function adviceOnQueues(sizes: BudgetedStates['sizes']): string {
 export class MemoryBudget {
   /** Undefined if the member cannot measure its memory. */
   use: MemoryUse | undefined
-  readonly cache = new ValueCache(bytes => this.#warnOfDecoding(bytes))
+  readonly cache = new ValueCache((bytes, cause) => this.#warnOfDecoding(bytes, cause))
   /** What closed states may take while a checkpoint computes one more, or while they wait to be opened. */
   readonly rebuiltBytesMax: number
   readonly states: BudgetedStates
@@ -220,11 +220,14 @@ export class MemoryBudget {
     this.states.onExhausted?.(name, new TuttiError('ERR_TUTTI_MEMORY', `${problem}. ${REMEDY}`))
   }
 
-  #warnOfDecoding(bytes: number): void {
-    const value = `a value of a map takes about ${Math.round(bytes / 2 ** 20)} MiB when decoded`
-    const remedy = 'Split the value into several entries, or provide more memory (--max-old-space-size)'
-    const problem = `${value}. The cache has no room for it, so each read decodes it again`
-    this.#context.reporter.warn('TUTTI_NOT_CACHED', `${problem}. ${remedy}`)
+  #warnOfDecoding(bytes: number, cause: DecodingCause): void {
+    const value = `a value of a map takes about ${(bytes / 2 ** 20).toFixed(1)} MiB when decoded`
+    const advice =
+      cause === 'copied'
+        ? 'Each read decodes it again, to make a copy of its own. If you only read the value, use map.peek(key)'
+        : 'The cache has no room for it, so each read decodes it again. ' +
+          'Split the value into several entries, or provide more memory (--max-old-space-size)'
+    this.#context.reporter.warn('TUTTI_NOT_CACHED', `${value}. ${advice}`)
   }
 
   #warn(share: number, mayRefuse: boolean): void {

@@ -1,6 +1,7 @@
 import { LRUCache } from 'lru-cache'
 import type { MapEntry } from '../machines/map-entries.js'
-import { isPacked, loadValue } from '../machines/stored-value.js'
+import { isPacked, loadValue, packedLength } from '../machines/stored-value.js'
+import { cloneDecoded, decodedBytes, freezeDecoded } from './decoded-values.js'
 
 /** For a member that cannot measure its heap. */
 export const CACHE_BYTES_DEFAULT = 64 << 20
@@ -8,13 +9,32 @@ export const CACHE_BYTES_DEFAULT = 64 << 20
 const RECORD_BYTES = 128
 /** A copy is large if it takes this share of the limit for small ones. A few of them would displace each other. */
 const LARGE = 0.1
-/** Decoding a value of this size takes milliseconds, which is reported once it has happened this often. */
-const COSTLY_BYTES = 1 << 20
-const DECODINGS_MAX = 10
+/** A value is small up to this size in its packed form. */
+const SMALL_BYTES_MAX = 4_096
+/** Decoding a value that takes this much memory is slow enough to notice. */
+const COSTLY_BYTES = 256 << 10
+/** Such a value is reported once it has been decoded this often, and that has produced this many bytes. */
+const DECODINGS_MIN = 10
+const DECODED_BYTES_MAX = 10 << 20
+
+/** Takes the place of a copy. Most values of events and scans are read only once, and are not worth caching. */
+const READ_ONCE = null
+
+/** Why a value is decoded again and again: `read` never caches a large one, or the cache has no room for it. */
+export type DecodingCause = 'copied' | 'no room'
+
+/** A value that `peek` has handed out. Its bytes cannot be frozen, so `read` does not trust it. */
+class Shared {
+  readonly value: unknown
+
+  constructor(value: unknown) {
+    this.value = value
+  }
+}
 
 /**
- * The decoded values of a member's maps. The application gets a copy, made at the first read. If it changes that,
- * snapshots and updates still see what was written.
+ * The decoded values of a member's maps. A copy in the cache is either `Shared`, or a *template*: a small value or a
+ * string that no caller can change, and that `read` clones.
  */
 export class ValueCache {
   readonly #entries = new LRUCache<MapEntry, MapEntry>({ maxSize: Number.MAX_SAFE_INTEGER })
@@ -25,12 +45,12 @@ export class ValueCache {
   #bytesMax = CACHE_BYTES_DEFAULT
   /** How often each costly value has been decoded. Undefined after the report. */
   #decodings: WeakMap<MapEntry, number> | undefined = new WeakMap()
-  readonly #onThrashing: (bytes: number) => void
+  readonly #onThrashing: (bytes: number, cause: DecodingCause) => void
   /** Noting a use costs more than the rest of a read, and matters only when evictions are near. */
   #isCrowded = false
 
-  /** @param onThrashing  called once, with the size of a costly value that does not stay in the cache */
-  constructor(onThrashing: (bytes: number) => void) {
+  /** @param onThrashing  called once, with the size of a costly value that is decoded again and again */
+  constructor(onThrashing: (bytes: number, cause: DecodingCause) => void) {
     this.#onThrashing = onThrashing
   }
 
@@ -48,18 +68,43 @@ export class ValueCache {
     this.#evict()
   }
 
+  /** A copy that belongs to the caller. */
   read<V>(entry: MapEntry): V {
-    if (entry.copy !== undefined) {
+    const { copy, value } = entry
+    if (isTemplate(copy)) {
       if (this.#isCrowded) this.#entries.get(entry)
-      return entry.copy as V
+      return cloneDecoded(copy as V)
     }
-    const { value } = entry
     if (!isPacked(value)) return value as V
-    const copy = loadValue<V>(value)
+    const decoded = loadValue<V>(value)
+    if (value.length > SMALL_BYTES_MAX && typeof decoded === 'object') this.#countDecoding(entry, decoded, 'copied')
+    else if (copy === undefined) entry.copy = READ_ONCE
+    else if (copy === READ_ONCE && this.#keep(entry, decoded, decoded)) return cloneDecoded(decoded)
+    return decoded
+  }
+
+  /** The frozen value, which all callers share while it stays in the cache. */
+  peek<V>(entry: MapEntry): V {
+    const { copy, value } = entry
+    if (copy instanceof Shared || typeof copy === 'string') {
+      if (this.#isCrowded) this.#entries.get(entry)
+      return (typeof copy === 'string' ? copy : copy.value) as V
+    }
+    if (!isPacked(value)) return value as V
+    this.forget(entry)
+    entry.copy = undefined
+    const decoded = loadValue<V>(value)
+    freezeDecoded(decoded)
+    this.#keep(entry, decoded, typeof decoded === 'object' ? new Shared(decoded) : decoded)
+    return decoded
+  }
+
+  /** Returns whether the cache has taken the copy. */
+  #keep(entry: MapEntry, decoded: unknown, copy: unknown): boolean {
     // The cache may outlast the entry's place in its map, and then holds the packed value too.
-    const size = RECORD_BYTES + value.length + decodedBytes(copy)
-    if (size >= COSTLY_BYTES) this.#countDecoding(entry, size)
-    if (size > this.#bytesMax) return copy
+    const size = RECORD_BYTES + packedLength(entry.value) + decodedBytes(decoded)
+    if (size >= COSTLY_BYTES) this.#countDecoding(entry, decoded, 'no room')
+    if (size > this.#bytesMax) return false
     if (size > LARGE * this.#smallBytesMax) {
       this.#large.set(entry, size)
       this.#largeBytes += size
@@ -67,12 +112,12 @@ export class ValueCache {
     entry.copy = copy
     this.#entries.set(entry, entry, { size })
     this.#evict()
-    return copy
+    return true
   }
 
   /** The entry has left its map. */
   forget(entry: MapEntry): void {
-    if (entry.copy === undefined || !this.#entries.has(entry)) return
+    if (!isCached(entry.copy) || !this.#entries.has(entry)) return
     // To delete its last entry, lru-cache refills arrays that are as long as the cache has ever been.
     if (this.#entries.size === 1) this.#entries.pop()
     else this.#entries.delete(entry)
@@ -98,27 +143,23 @@ export class ValueCache {
     this.#large.delete(entry)
   }
 
-  #countDecoding(entry: MapEntry, bytes: number): void {
-    const count = (this.#decodings?.get(entry) ?? 0) + 1
-    this.#decodings?.set(entry, count)
-    if (count < DECODINGS_MAX) return
+  /** Measuring a value takes long, so this does it only now and then. */
+  #countDecoding(entry: MapEntry, value: unknown, cause: DecodingCause): void {
+    if (this.#decodings === undefined) return
+    const count = (this.#decodings.get(entry) ?? 0) + 1
+    this.#decodings.set(entry, count)
+    if (count % DECODINGS_MIN !== 0) return
+    const bytes = decodedBytes(value)
+    if (bytes < COSTLY_BYTES || count * bytes < DECODED_BYTES_MAX) return
     this.#decodings = undefined
-    this.#onThrashing(bytes)
+    this.#onThrashing(bytes, cause)
   }
 }
 
-/** Reads an entry that has left its map. */
-export const readFormer = <V>({ copy, value }: MapEntry): V => (copy as V | undefined) ?? loadValue(value)
+/** A copy of its own of an entry that has left its map. */
+export const readFormer = <V>({ copy, value }: MapEntry): V =>
+  isTemplate(copy) ? cloneDecoded(copy as V) : loadValue(value)
 
-/** With the reference to the value. */
-function decodedBytes(value: unknown): number {
-  if (typeof value === 'string') return 32 + 2 * value.length
-  if (typeof value !== 'object' || value === null) return 24
-  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return 256 + value.byteLength
-  let bytes = 64
-  if (Array.isArray(value)) for (const item of value) bytes += decodedBytes(item)
-  else if (value instanceof Map || value instanceof Set) bytes += 192 + 32 * value.size + decodedBytes([...value])
-  else if (value instanceof Date) bytes += 64
-  else for (const key in value) bytes += 8 + key.length + decodedBytes((value as Record<string, unknown>)[key])
-  return bytes
-}
+const isCached = (copy: unknown): boolean => copy !== undefined && copy !== READ_ONCE
+
+const isTemplate = (copy: unknown): boolean => isCached(copy) && !(copy instanceof Shared)
