@@ -1,7 +1,13 @@
 import { type Group, TuttiError } from 'tutti'
 import { abortable, checkSignal, throwIfAborted } from '../base/async.js'
 import { rejectUnknownOptions } from '../base/unknown-options.js'
-import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../services/machines/run-once.js'
+import {
+  CRON_MARK,
+  RUN_ONCE_MACHINE,
+  RUN_ONCE_STATE,
+  type RunWinners,
+  successorTimeOf,
+} from '../services/machines/run-once.js'
 import { checkFlag, checkKey } from './arguments.js'
 import { type PartitionOptions, untilPrimary, warnOfBothSides } from './primary-side.js'
 import { isConfirmed, oncePerGroup } from './shared-state.js'
@@ -30,8 +36,8 @@ export interface RunCoordinator {
 const claimsOf = oncePerGroup(async group => {
   const winners = await group.replicate(RUN_ONCE_STATE, RUN_ONCE_MACHINE)
   let calls = 0
-  return async (key: string, signal: AbortSignal | undefined, primaryOnly = false): Promise<boolean> => {
-    const id = `${group.self.incarnation} ${++calls}`
+  return async (key: string, { signal, primaryOnly }: RunOnceOptions, isCron: boolean): Promise<boolean> => {
+    const id = `${group.self.incarnation} ${++calls}${isCron ? CRON_MARK : ''}`
     const mustWait = () => primaryOnly && !group.view.primary
     while (mustWait() || (winners.state.get(key) ?? id) === id) {
       if (mustWait()) {
@@ -47,7 +53,9 @@ const claimsOf = oncePerGroup(async group => {
         continue
       }
       // This copy may show a claim that the group has lost, so only a confirmed one wins.
-      const hasWon = (await isConfirmed(winners.send({ key, id }, { signal }))) && winners.state.get(key) === id
+      const isDecided = await isConfirmed(winners.send({ key, id }, { signal }))
+      if (isDecided && isCron && !winners.state.has(key) && checkSuperseded(group, winners.state, key)) return false
+      const hasWon = isDecided && winners.state.get(key) === id
       // The run must read what earlier runs have written. The merge that brings that may also bring another winner, so
       // the claim is confirmed again afterwards.
       if (hasWon && group.internals.refreshingStates === undefined && !mustWait()) return true
@@ -55,6 +63,17 @@ const claimsOf = oncePerGroup(async group => {
     return false
   }
 })
+
+/**
+ * Returns whether a later run of the job has refused this one.
+ * @throws ERR_TUTTI_STATE if that run lies in the future, because the job would be skipped until then
+ */
+function checkSuperseded(group: Group, winners: RunWinners, key: string): boolean {
+  const time = successorTimeOf(winners, key)
+  if (time === undefined || Date.parse(time) <= group.internals.clock.timeOfDay()) return time !== undefined
+  const problem = `the run ${key} is skipped, because its job has already run for ${time}, which is in the future here`
+  throw new TuttiError('ERR_TUTTI_STATE', `${problem}. Correct this clock. If another clock was ahead, rename the job`)
+}
 
 /**
  * Returns true at one member of the group for each key, and false at all others. If that member crashes, no other one
@@ -68,13 +87,21 @@ export async function runOnce(
   options: RunOnceOptions = {},
 ): Promise<boolean> {
   rejectUnknownOptions('runOnce', options, OPTIONS)
-  const { signal, primaryOnly } = options
+  return claimKey(group, key, options, false)
+}
+
+async function claimKey(
+  group: Group | Promise<Group>,
+  key: string,
+  { signal, primaryOnly }: RunOnceOptions,
+  isCron: boolean,
+): Promise<boolean> {
   checkKey(key, 'the key of runOnce')
   checkSignal(signal)
   checkFlag('primaryOnly', primaryOnly)
   const claim = await abortable(claimsOf(group), signal)
   warnOfBothSides(await group, 'runOnce', primaryOnly)
-  return abortable(claim(key, signal, primaryOnly), signal)
+  return abortable(claim(key, { signal, primaryOnly }, isCron), signal)
 }
 
 /** No other member repeats a run. So `leave` waits for it, and a member that is leaving competes for none. */
@@ -109,7 +136,7 @@ export function runCoordinator(group: Group | Promise<Group>, options: Partition
       try {
         const signal = AbortSignal.timeout(ttlMs)
         delayLeaving(await abortable(group, signal), key, run.promise)
-        hasWon = await runOnce(group, key, { signal, primaryOnly: primaryOnly ?? false })
+        hasWon = await claimKey(group, key, { signal, primaryOnly: primaryOnly ?? false }, true)
         return hasWon
       } finally {
         if (hasWon) won.set(key, run)

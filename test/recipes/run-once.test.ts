@@ -1,4 +1,5 @@
 import type { RunCoordinator } from 'node-cron'
+import type { Group } from 'tutti'
 import { runCoordinator, runOnce } from 'tutti/run-once'
 import { expect, test } from 'vitest'
 import { membersOf, newWorld } from '../setup/world.js'
@@ -64,6 +65,39 @@ test('the members remember the last 10,000 keys', { tags: 'slow' }, async () => 
   expect((await sim.until(Promise.all(claims))).every(Boolean)).toBe(true)
   expect(await sim.until(runOnce(b, 'report 1'))).toBe(false)
   expect(await sim.until(runOnce(b, 'report 0'))).toBe(true)
+})
+
+test('a frequent cron job pushes out no other key, also in a replay of the log', { tags: 'slow' }, async () => {
+  const sim = newWorld()
+  const start = () => sim.member('a', { servers: 1, log: { dir: 'log' } })
+  const at = (ms: number) => new Date(ms).toISOString()
+  const run = (group: Group, key: string) => {
+    const coordinator = runCoordinator(group)
+    return coordinator.shouldRun(key, 600_000).finally(() => coordinator.onComplete(key))
+  }
+  const a = await start()
+  const rare = (group: Group) => sim.until(Promise.all([runOnce(group, 'backup'), run(group, `daily:${at(0)}`)]))
+  expect(await rare(a)).toEqual([true, true])
+  expect(await sim.until(run(a, `early:${at(4e12)}`))).toBe(true)
+  for (let first = 0; first < 10_500; first += 500) {
+    const runs = Array.from({ length: 500 }, (_, i) => run(a, `report:${at(first + i)}`))
+    expect(await sim.until(Promise.all(runs))).not.toContain(false)
+  }
+  sim.crash('a')
+  const restarted = await start()
+  expect([...(await rare(restarted)), await sim.until(run(restarted, `report:${at(7)}`))]).toEqual([
+    false,
+    false,
+    false,
+  ])
+  await expect(sim.until(run(restarted, `early:${at(0)}`))).rejects.toThrow('which is in the future here')
+})
+
+test('`runOnce` and a coordinator compete for the same key, as they do beside the previous release', async () => {
+  const sim = newWorld()
+  const [a, b] = await membersOf(sim, ['a', 'b'])
+  expect(await sim.until(runOnce(a, 'report'))).toBe(true)
+  expect(await sim.until(runCoordinator(b).shouldRun('report', 30_000))).toBe(false)
 })
 
 test('the error of a join that fails reaches each fire', async () => {

@@ -60,13 +60,13 @@ const rejected = (code: string, message: string): Line[] => [
 ]
 
 /** Each line takes 100 ms, apart from those of a calm group. */
-function violationsOf(lines: readonly Line[]): string[] {
+function violationsOf(lines: readonly Line[], clocksDiffer = false): string[] {
   let atMs = 0
   const history = [view('a', 'ab'), view('b', 'ab'), ...lines].map(([process, observation], i, all) => {
     if (observation.type !== 'calm' || all[i - 1][1].type !== 'calm') atMs += 100
     return { ...observation, process, atMs }
   })
-  return checkEntries(new WorkloadHistory<EntriesObservation>(history)).map(
+  return checkEntries(new WorkloadHistory<EntriesObservation>(history), clocksDiffer).map(
     ({ checker, what }) => `${checker}: ${what}`,
   )
 }
@@ -126,6 +126,19 @@ const BROKEN: [string, string, Line[]][] = [
 
 test.each(BROKEN)('%s catches: %s', (checker, what, lines) => {
   expect(violationsOf(lines)).toContainEqual(expect.stringMatching(`^${checker}: .*${what}`))
+})
+
+test('with different clocks, an entry may expire early only if no member of the view has timed it', () => {
+  const written = set(1, 'k', { ttl: 5_000 })
+  const expiredIn = (members: string): Line[] => [
+    ...written,
+    view('c', members),
+    ['c', event('k', undefined, 1, 'sync')[1]],
+    ['c', event('k', 1, undefined, 'expired')[1]],
+  ]
+  expect(violationsOf(expiredIn('bc'), true)).toEqual([])
+  expect(violationsOf(expiredIn('ac'), true)).toEqual([expect.stringContaining('never-early')])
+  expect(violationsOf(expiredIn('bc'))).toEqual([expect.stringContaining('never-early')])
 })
 
 test('every checker has a broken history', () => {

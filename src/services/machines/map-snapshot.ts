@@ -130,6 +130,7 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
     if (format !== FORMAT || typeof lastTimerId !== 'number' || this.#entries.clock === undefined) throw foreign()
     this.#entries.hasLifetimes = true
     this.#entries.lastTimerId = lastTimerId
+    if (this.#isReplay) this.#entries.timers.markLogged(lastTimerId)
   }
 
   #readPair(reader: ValueReader): void {

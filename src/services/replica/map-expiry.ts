@@ -17,12 +17,16 @@ export interface ExpiringMap {
   readonly name: string
   timers(): Timers
   isSeniorHolder(): boolean
+  loggedTimerIdMax(): number | undefined
   send(change: MapChange, options: ChangeOptions): Promise<unknown>
 }
 
 /**
  * Removes the entries whose time is up. Every member times every entry by its own clock, and the most senior one with
  * the map sends the expiry. So a successor needs neither a handover nor the time of day.
+ *
+ * Timers from a log do rely on the time of day, and end early if this member's clock is ahead of the writer's. So only
+ * the copies with the fewest such timers may expire entries, and only once no better copy is expected back.
  */
 export class MapExpiry {
   readonly #context: MemberContext
@@ -30,6 +34,7 @@ export class MapExpiry {
   #alarmMs = Number.POSITIVE_INFINITY
   #batchMax = BATCH_MAX
   #sweeping: Promise<void> | undefined
+  #endStandby: (() => void) | undefined
   #isClosed = false
 
   constructor(context: MemberContext, map: ExpiringMap) {
@@ -60,6 +65,7 @@ export class MapExpiry {
 
   close(): void {
     this.#isClosed = true
+    this.#endStandby?.()
   }
 
   get #isOver(): boolean {
@@ -69,8 +75,15 @@ export class MapExpiry {
   /** Returns how long to wait before the next attempt. */
   async #expire(nowMs: number): Promise<number> {
     while (!this.#isOver && this.#context.reachesQuorum) {
-      const expire = this.#map.timers().expired(nowMs, this.#batchMax)
+      const timers = this.#map.timers()
+      const expire = timers.expired(nowMs, this.#batchMax)
       if (expire.length === 0) break
+      const loggedIdMax = timers.loggedId > 0 ? this.#map.loggedTimerIdMax() : 0
+      if (loggedIdMax === undefined) {
+        await this.#standBy()
+        continue
+      }
+      if (timers.loggedId > loggedIdMax) return STANDBY_MS
       try {
         // Conditional: in another copy, these ids may belong to other timers.
         await this.#map.send({ expire }, { conditional: true, traffic: CONTROL })
@@ -84,6 +97,14 @@ export class MapExpiry {
       }
     }
     return 0
+  }
+
+  /** No timer fires after this member has left, so `close` ends the pause too. */
+  #standBy(): Promise<void> {
+    return new Promise(resolve => {
+      this.#endStandby = resolve
+      this.#context.driver.after(STANDBY_MS, resolve)
+    })
   }
 
   #setAlarm(atMs: number, nowMs: number): void {

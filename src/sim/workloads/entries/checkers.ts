@@ -24,6 +24,8 @@ type Operation = EntriesRecord<'call'> & { returned?: EntriesRecord<'return'>; r
 interface Run {
   readonly history: EntriesHistory
   readonly calls: ReadonlyMap<number, Operation>
+  /** A timer that was read from a log may then end early or late. */
+  readonly clocksDiffer: boolean
 }
 
 const found = ({ process, atMs }: EntriesRecord, what: string): Finding => ({
@@ -52,8 +54,21 @@ function* neverEarly(run: Run): Generator<Finding> {
   for (const event of run.history.all('event')) {
     if (event.cause !== 'expired') continue
     const { atMs = 0, ttl = Number.POSITIVE_INFINITY } = writeOf(run, event.key, event.previous) ?? {}
-    if (event.atMs < atMs + ttl) yield found(event, `saw ${event.key} expire after ${event.atMs - atMs} of ${ttl} ms`)
+    if (event.atMs >= atMs + ttl) continue
+    if (run.clocksDiffer && Number.isFinite(ttl) && !wasTimerRunning(run, event)) continue
+    yield found(event, `saw ${event.key} expire after ${event.atMs - atMs} of ${ttl} ms`)
   }
+}
+
+/** Whether the view in which the entry expired had a process that had applied its write. */
+function wasTimerRunning({ history }: Run, { key, previous }: EntriesRecord<'event'>): boolean {
+  const events = history.all('event').filter(event => event.key === key)
+  const first = events.find(event => event.cause === 'expired' && event.previous === previous)!
+  const views = history.all('view')
+  const { members = [] } = views.findLast(({ process, atMs }) => process === first.process && atMs <= first.atMs) ?? {}
+  return events
+    .filter(({ cause, value, atMs }) => cause === 'write' && value === previous && atMs <= first.atMs)
+    .some(write => views.some(({ process, self }) => process === write.process && members.includes(self)))
 }
 
 /** In a calm group, no entry is more than 1.5 s overdue. */
@@ -64,7 +79,7 @@ function* expiry(run: Run): Generator<Finding> {
       const write = writeOf(run, key, value)
       if (write?.ttl === undefined) continue
       const sightings = events.filter(event => event.key === key && event.value === value)
-      const applied = sightings.filter(({ cause }, i) => cause === 'write' || i === 0)
+      const applied = sightings.filter(({ cause }, i) => cause === 'write' || i === 0 || run.clocksDiffer)
       const lateMs = calm.atMs - Math.max(write.atMs, ...applied.map(({ atMs }) => atMs)) - write.ttl
       if (lateMs > LATE_MS_MAX) yield found(calm, `still has ${key}, ${Math.round(lateMs)} ms after its time`)
     }
@@ -245,9 +260,9 @@ export const ENTRY_CHECKERS: WorkloadCheckers<Run> = {
   'no-errors': noErrors,
 }
 
-export function checkEntries(history: EntriesHistory): Violation[] {
+export function checkEntries(history: EntriesHistory, clocksDiffer = false): Violation[] {
   const calls = new Map<number, Operation>(history.all('call').map(call => [call.call, { ...call }]))
   for (const entry of history.all('return')) calls.get(entry.call)!.returned = entry
   for (const entry of history.all('reject')) calls.get(entry.call)!.rejected = entry
-  return judge(ENTRY_CHECKERS, { history, calls }).violations
+  return judge(ENTRY_CHECKERS, { history, calls, clocksDiffer }).violations
 }

@@ -30,6 +30,7 @@ class EntriesRun {
   readonly #cluster: SimCluster<EntryUser>
   readonly #history: EntriesRecord[] = []
   readonly #hasLogs: boolean
+  readonly #clocksDiffer: boolean
   readonly #faults: FaultInjector<'visit' | 'stale copy'>
 
   constructor(seed: number, options: ClusterOptions) {
@@ -39,6 +40,9 @@ class EntriesRun {
     let calls = 0
     this.#random = random
     this.#hasLogs = options.logs ?? random.chance(0.4)
+    // Timers from a log rely on the time of day, so only runs with one clock can hold them to their time. The previous
+    // release lets any holder expire entries by them.
+    this.#clocksDiffer = this.#hasLogs && options.release === undefined && seed % 2 === 0
     const log = { dir: 'log', checkpointBytes: random.pick([undefined, 4_096]) }
     const stage: EntriesStage = {
       options: { expect: majorityOf(hosts.length), quorumMin: majority, ...(this.#hasLogs && { log }) },
@@ -49,8 +53,7 @@ class EntriesRun {
       group: 'app',
       hosts,
       network: { latencyMs: random.chance(0.3) ? [2, 10] : [0.05, 0.5] },
-      // An entry that is read from the log expires by the time of day.
-      sharesClock: true,
+      sharesClock: !this.#clocksDiffer,
       run: process => new EntryUser(process, stage),
     })
     this.#faults = new FaultInjector(this.#cluster, random, {
@@ -84,7 +87,7 @@ class EntriesRun {
         'sums of balances read': history.all('audit').length,
         ...tally('event', ['write', 'expired', 'left', 'sync'], causes),
       }
-      return { violations: checkEntries(history), figures }
+      return { violations: checkEntries(history, this.#clocksDiffer), figures }
     })
   }
 
