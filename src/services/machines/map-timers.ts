@@ -74,8 +74,8 @@ export class Timers {
   }
 
   /**
-   * For a copy that has just been loaded: takes the running timers of the copy that it replaces, instead of logged ones.
-   * The entries that the former copy has missed then get their whole time again. It yields once for each timer.
+   * For a copy that has just been loaded: replaces its logged timers with the running ones of the former copy. The
+   * entries that the former copy has missed then get their whole time again. It yields once for each timer.
    * @param providerLoggedId  `loggedId` of the member whose snapshot this is, or else 0
    */
   *inherit(former: Timers | undefined, providerLoggedId: number, nowMs: number): Generator<void, void> {

@@ -16,8 +16,8 @@ export function hidesContents(instance: object): boolean {
 }
 
 /**
- * The `toJSON` by which an object is encoded, if there is one. Dates and bytes keep their types. A method that a library
- * has added to a built-in prototype does not count, because it would also alter the messages of the protocols.
+ * The `toJSON` by which an object is encoded, if there is one. Dates and bytes keep their types. A method that a
+ * library has added to a built-in prototype does not count, because it would also alter the messages of the protocols.
  */
 export function jsonMethodOf(object: object): (() => unknown) | undefined {
   const { toJSON } = object as { toJSON?: () => unknown }
