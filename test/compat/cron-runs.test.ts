@@ -30,6 +30,8 @@ test.skipIf(!hasRelease())('each cron run happens once while the previous releas
   expect(await sim.until(release.runOnce(first, keyOf('daily', 0)))).toBe(true)
   await runMany(250, first)
   await sim.until(first.leave())
+  // A feature begins one view after the last member that lacks it.
+  await sim.run(3_000)
   await runMany(10_250)
   expect(await sim.until(run(keyOf('daily', 0)))).toBe(false)
   const second = await start('c', release.openGroup)
