@@ -22,7 +22,7 @@ const UPDATE_FIELDS: ReadonlySet<string> = new Set(['key', 'previous', 'value'])
 const OPERATIONS: Readonly<Record<string, Operation>> = {
   get: async (map, fields) => {
     const key = keyOf(fields)
-    return { found: map.has(key), value: plain(map.get(key)), ...map.lifetimeOf(key) }
+    return { found: map.has(key), value: plain(map.peek(key)), ...map.lifetimeOf(key) }
   },
   set: async (map, fields, signal) => {
     await map.set(keyOf(fields), valueIn(fields), { ...lifetimeIn(fields), signal })

@@ -1,5 +1,4 @@
 import { EventEmitter, on } from 'node:events'
-import { types } from 'node:util'
 import { TuttiError } from 'tutti'
 import type { AdaptedBus } from './adapted-bus.js'
 import { UNREAD_BYTES_MAX } from './backlog.js'
@@ -16,7 +15,7 @@ export interface PubSub {
 export function pubSub(bus: AdaptedBus): PubSub {
   const subscriptions = new Map<number, () => void>()
   let lastId = 0
-  const publish = async (trigger: string, payload: unknown) => bus.publish(trigger, withJsonForms(payload))
+  const publish = async (trigger: string, payload: unknown) => bus.publish(trigger, payload)
   return {
     publish(trigger, payload) {
       const published = publish(trigger, payload)
@@ -37,20 +36,6 @@ export function pubSub(bus: AdaptedBus): PubSub {
     },
     asyncIterableIterator: triggers => iterate(bus, [triggers].flat()),
   }
-}
-
-/**
- * Replaces objects with the result of their `toJSON`, because the documents of database libraries have only internal
- * fields. A cycle is left for `pack` to report.
- */
-function withJsonForms(value: unknown, parents: readonly object[] = []): unknown {
-  if (typeof value !== 'object' || value === null || parents.includes(value)) return value
-  if (types.isDate(value) || ArrayBuffer.isView(value)) return value
-  const path = [...parents, value]
-  if ('toJSON' in value && typeof value.toJSON === 'function') return withJsonForms(value.toJSON(), path)
-  if (Array.isArray(value)) return value.map(item => withJsonForms(item, path))
-  if (![Object.prototype, null].includes(Object.getPrototypeOf(value))) return value
-  return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, withJsonForms(field, path)]))
 }
 
 /**

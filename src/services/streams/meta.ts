@@ -1,5 +1,6 @@
 import { attempt, optionError, TuttiError } from '../../base/errors.js'
 import { encodeValue, MESSAGE, unpack } from '../msgpack/index.js'
+import { jsonMethodOf } from '../msgpack/instances.js'
 
 /** What a sender says about its stream, such as a name and a size. */
 export type StreamMeta = Readonly<Record<string, unknown>>
@@ -14,6 +15,8 @@ export function packMeta(meta: unknown, bytesMax: number): Uint8Array {
   if (meta.signal instanceof AbortSignal)
     throw optionError('the signal is an option: call createWriteStream(meta, { signal })')
   const bytes = encodeValue(meta, MESSAGE, bytesMax)
+  if (jsonMethodOf(meta) !== undefined && unpackMeta(bytes) === null)
+    throw optionError("the `toJSON` of a stream's meta must return an object, such as { name: 'image.iso' }")
   if (bytes.length <= Math.min(bytesMax, META_BYTES_MAX)) return bytes
   const limit = bytesMax < META_BYTES_MAX ? 'what limits.messageBytesMax allows' : `the maximum of ${META_BYTES_MAX}`
   throw new TuttiError('ERR_TUTTI_MESSAGE_SIZE', `the meta of the stream has ${bytes.length} bytes, more than ${limit}`)
