@@ -150,7 +150,7 @@ test.each([
   expect(reads.map(({ mock }) => mock.calls.length)).toEqual([2, 2])
 })
 
-test('a group that blocks is reported as blocked, and its sends still warn', { tags: 'slow' }, async () => {
+test('a group that blocks is reported as blocked', { tags: 'slow' }, async () => {
   const registry = new Registry()
   registerPrometheus(registry, group)
   const blocked = async () =>
@@ -161,8 +161,14 @@ test('a group that blocks is reported as blocked, and its sends still warn', { t
   while (group.offer('x'.repeat(400)));
   await sim.run(800)
   expect(await blocked()).toBe(1)
-  await warningsOf('TUTTI_WAITING')
-  group.send('x').catch(() => {})
+})
+
+test('a send that waits warns, although the metrics know that the group is blocked', async () => {
+  const late = await sim.join(group.name, { name: 'c', packetBytes: 512, receive: false })
+  registerPrometheus(new Registry(), late)
+  sim.partition(['c'])
+  await sim.run(2_000)
+  late.send('x').catch(() => {})
   await sim.run(3_000)
   expect(await warningsOf('TUTTI_WAITING')).toContainEqual(expect.stringContaining('send waits'))
 })
