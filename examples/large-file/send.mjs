@@ -6,11 +6,13 @@ import { join } from 'tutti'
 
 const [file, receivers] = process.argv.slice(2)
 const group = await join('images', { expect: 1 + Number(receivers), partition: 'continue' })
+const stream = group.createWriteStream({ name: basename(file) })
 try {
-  const stream = group.createWriteStream({ name: basename(file) })
   await pipeline(createReadStream(file), stream)
-  for (const { member, state, reason = '' } of stream.receivers) console.log(member.name, state, reason)
-  if (stream.receivers.some(({ state }) => state !== 'done')) process.exitCode = 1
+} catch (error) {
+  console.error(error.message)
+  process.exitCode = 1
 } finally {
+  for (const { member, state, reason = '' } of stream.receivers) console.log(member.name, state, reason)
   await group.leave()
 }

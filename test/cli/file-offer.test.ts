@@ -19,7 +19,9 @@ async function offerTo(carolOptions: JoinOptions, size = SIZE, options: JoinOpti
   const arrival = new Promise<GroupReadStream>(resolve => carol.on('stream', resolve))
   const stream = alice.createWriteStream({})
   const offer = new Offer(alice, stream, [], 1_000)
-  const sending = pipeline(offer.whileNeeded(Readable.from([Buffer.alloc(size)])), stream)
+  const sending = pipeline(offer.whileNeeded(Readable.from([Buffer.alloc(size)])), stream).catch(error => {
+    if (!stream.isConcluded) throw error
+  })
   offer.onAnswer(bob.self, false)
   const reader = (await world.until(arrival)).on('error', () => {})
   const waits: string[][] = []
@@ -29,7 +31,7 @@ async function offerTo(carolOptions: JoinOptions, size = SIZE, options: JoinOpti
   }
   /** Returns the bytes sent, and how the stream has ended for Carol. */
   const outcome = async (eachTick = () => {}) => {
-    for (let i = 0; i < 500 && !stream.writableFinished; i++) await tick().then(eachTick)
+    for (let i = 0; i < 500 && !stream.isConcluded; i++) await tick().then(eachTick)
     await world.until(sending)
     const { state, reason } = stream.receivers[1]
     return [stream.bytesWritten, reason ?? state]

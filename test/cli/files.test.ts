@@ -361,7 +361,7 @@ describe('with several processes', { tags: 'slow' }, () => {
     const member = await program()
     const outcomeOf = async (meta: Record<string, unknown>) => {
       const stream = member.createWriteStream(meta).end('text')
-      await finished(stream)
+      await finished(stream).catch(error => expect(error.code).toBe('ERR_TUTTI_STREAM'))
       return stream.receivers[0].reason ?? stream.receivers[0].state
     }
     expect(await outcomeOf({ name: 'note.txt' })).toBe('done')

@@ -75,7 +75,10 @@ test('a program that does not read holds the writer up, and can discard the stre
   expect(await a.first('waiting')).toMatchObject({ reason: 'window', members: ['b'] })
   expect(a.of('written').length).toBeLessThan(6)
   b.command({ op: 'discard', stream: 1, error: 'too large' })
-  expect(await a.first('finished')).toMatchObject({ receivers: [{ name: 'b', state: 'failed', reason: 'too large' }] })
+  expect(await a.first('error')).toMatchObject({
+    code: 'ERR_TUTTI_STREAM',
+    message: expect.stringContaining('b has failed (too large)'),
+  })
 })
 
 test.concurrent.for([

@@ -2,7 +2,15 @@ import { once } from 'node:events'
 import { Readable, Writable } from 'node:stream'
 import { buffer, text } from 'node:stream/consumers'
 import { finished, pipeline } from 'node:stream/promises'
-import { type Group, type GroupReadStream, type GroupWriteStream, type JoinOptions, pack, type Waiting } from 'tutti'
+import {
+  type Group,
+  type GroupReadStream,
+  type GroupWriteStream,
+  type JoinOptions,
+  pack,
+  type TuttiError,
+  type Waiting,
+} from 'tutti'
 import type { Simulation } from 'tutti/sim'
 import { describe, expect, test, vi } from 'vitest'
 import { ServiceChannel } from '../../src/runtime/service-channel.js'
@@ -191,8 +199,37 @@ describe('a reader that does not read', () => {
     atC[0].on('error', () => {}).destroy(new Error('the disk is full'))
     await sim.until(d.on('error', () => {}).leave())
     sim.crash('e')
-    await sim.until(finished(writer))
+    expect(await sim.until(outcomeOf(writer))).toMatchObject({
+      code: 'ERR_TUTTI_STREAM',
+      message: expect.stringContaining('c has failed (the disk is full), d has left, e has left'),
+    })
     expect(statesOf(writer)).toEqual(['b: discarded', 'c: failed, the disk is full', 'd: left', 'e: left'])
+  })
+})
+
+describe('a writer', () => {
+  test('fails because of one receiver only once the others have everything', async () => {
+    const [sim, a, b, c] = await setUp()
+    const content = contentAt(b)
+    c.on('stream', stream => stream.on('error', () => {}).destroy(new Error('the disk is full')))
+    const writer = a.createWriteStream().end(CONTENT)
+    expect(await sim.until(outcomeOf(writer))).toMatchObject({ code: 'ERR_TUTTI_STREAM' })
+    expect(statesOf(writer)).toEqual(['b: done', 'c: failed, the disk is full'])
+    expect((await content).equals(CONTENT)).toBe(true)
+  })
+
+  test.each([
+    ['finishes if a member has left before it read anything, and another has the data', 0, undefined],
+    ['fails if a member has left halfway, although another has the data', WINDOW, 'ERR_TUTTI_STREAM'],
+  ])('%s', async (_, readBytes, code) => {
+    const [sim, a, b, c] = await setUp()
+    b.on('stream', stream => stream.resume())
+    c.on('stream', stream => readBytes > 0 && stream.read(readBytes))
+    const writer = a.createWriteStream().end(Buffer.concat([CONTENT, CONTENT]))
+    await sim.run(100)
+    sim.crash('c')
+    expect(((await sim.until(outcomeOf(writer))) as TuttiError | undefined)?.code).toBe(code)
+    expect(statesOf(writer)).toEqual(['b: done', 'c: left'])
   })
 })
 
@@ -227,7 +264,7 @@ describe('waitUntil', () => {
     const error = once(b, 'error')
     b.on('stream', stream => stream.waitUntil(pipeline(stream, disk)))
     const writer = a.createWriteStream().end('short')
-    await sim.until(finished(writer))
+    expect(await sim.until(outcomeOf(writer))).toMatchObject({ code: 'ERR_TUTTI_STREAM' })
     expect(statesOf(writer)).toEqual(['b: failed, ENOSPC'])
     expect(await error).toMatchObject([{ code: 'ERR_TUTTI_LISTENER', cause: { message: 'ENOSPC' } }])
   })
@@ -323,7 +360,7 @@ test.each<[string, () => unknown]>([
   const [sim, a, b] = await setUp('ab')
   const error = once(b.on('stream', listener), 'error')
   const writer = a.createWriteStream().end(CONTENT)
-  await sim.until(finished(writer))
+  expect(await sim.until(outcomeOf(writer))).toMatchObject({ code: 'ERR_TUTTI_STREAM' })
   expect(statesOf(writer)).toEqual(['b: failed, no room'])
   expect(await error).toMatchObject([{ code: 'ERR_TUTTI_LISTENER' }])
 })

@@ -15,7 +15,7 @@ const reading: StreamReading = {
   outcome: 'ended',
   isStored: true,
 }
-const receipt: StreamReceipt = { member: 'b', state: 'done', hasRemained: true, listens: true, reading }
+const receipt: StreamReceipt = { member: 'b', state: 'done', bytesRead: 100, hasRemained: true, listens: true, reading }
 const good: StreamRecord = {
   name: 'stream 0',
   sender: 'a',
@@ -28,7 +28,7 @@ const good: StreamRecord = {
     ['b', 'c', 'd'],
   ],
   receivers: ['b', 'c'],
-  receipts: [receipt, { member: 'c', state: 'discarded', hasRemained: true, listens: false }],
+  receipts: [receipt, { member: 'c', state: 'discarded', bytesRead: 0, hasRemained: true, listens: false }],
   outcome: 'finished',
   readings: [reading],
 }
@@ -53,6 +53,14 @@ test.each<[string, string, Partial<StreamRecord>]>([
   ['stream-completion', 'still reading', received({ state: 'left', reading: { isStored: true } })],
   ['stream-completion', 'still reading', received({ state: 'discarded', reading: undefined })],
   ['stream-completion', "is 'failed'", received({ state: 'failed' })],
+  ['stream-outcome', 'finished although b has failed', received({ state: 'failed' })],
+  ['stream-outcome', 'finished although b has left', received({ state: 'left', bytesRead: 0 })],
+  [
+    'stream-outcome',
+    'finished although c has left',
+    { receipts: [receipt, { ...receipt, member: 'c', state: 'left' }] },
+  ],
+  ['stream-outcome', 'no receiver lacks it', { outcome: 'ERR_TUTTI_STREAM' }],
   ['stream-memory', '51 bytes ahead', read({ leadBytesMax: 51 })],
   ['stream-termination', 'still waits', { outcome: undefined }],
   ['stream-termination', 'outcome ERR_TUTTI_STREAM', { outcome: 'ERR_TUTTI_STREAM' }],

@@ -159,7 +159,10 @@ export class FileSender {
     // Unlike the option `signal`, this gives the receivers the reason.
     const detach = onAbort(signal, () => stream.destroy(signal.reason))
     // Of a growing file, such as a log, send only the part that the checksum covers.
-    const sending = pipeline(offer.whileNeeded(this.#read(file, size)), stream)
+    const sending = pipeline(offer.whileNeeded(this.#read(file, size)), stream).catch(error => {
+      // The report names the receivers that lack the file, and the receipts decide whether to send it again.
+      if (!stream.isConcluded) throw error
+    })
     try {
       await this.#progress.during({ label: name, size, bytes: () => slowestOf(stream) }, sending)
       const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)

@@ -1,3 +1,4 @@
+import { TuttiError } from '../../base/errors.js'
 import type { Member } from '../../base/types.js'
 import type { StreamReport } from './messages.js'
 
@@ -36,6 +37,21 @@ export class Receivers {
   isAnyBehind(bytes: number): boolean {
     for (const { state, bytesRead } of this.#all.values()) if (state === 'reading' && bytesRead < bytes) return true
     return false
+  }
+
+  /** Why the stream fails, once no receiver is reading any more. Null if it finishes. */
+  get failure(): TuttiError | null {
+    const { all } = this
+    const isStored = all.some(({ state }) => state === 'done')
+    // A member that left before it read anything may have had no listener.
+    const lacking = all.filter(
+      ({ state, bytesRead }) => state === 'failed' || (state === 'left' && (bytesRead > 0 || !isStored)),
+    )
+    if (lacking.length === 0) return null
+    const causes = lacking.map(
+      ({ member, state, reason }) => `${member.name} has ${state}${reason ? ` (${reason})` : ''}`,
+    )
+    return new TuttiError('ERR_TUTTI_STREAM', `not every receiver has the stream: ${causes.join(', ')}. Send it again`)
   }
 
   /** @param sentBytes  nobody can have read more */

@@ -37,12 +37,15 @@ export interface WriterLink {
 }
 
 /**
- * A stream of bytes to the other members of one view. It finishes when all of them that remain have read everything.
+ * A stream of bytes to the other members of one view. It finishes when each of them has read or discarded it. If one of
+ * them fails or leaves instead, the stream fails once the others are done.
  */
 export class GroupWriteStream extends Writable {
   readonly meta: StreamMeta
   /** @internal Called when `receivers` may have changed. */
   onReceivers = (): void => {}
+  /** @internal All bytes are written and no receiver is reading, so `receivers` is final. */
+  isConcluded = false
   readonly #link: WriterLink
   readonly #detach: () => void
   /** Null until this member has delivered the beginning of the stream, whose view has the receivers. */
@@ -172,6 +175,10 @@ export class GroupWriteStream extends Writable {
     if (this.destroyed) return
     await this.#link.send(['end', this.#link.id, this.#sentBytes])
     await this.#untilRead(ALL)
+    if (this.destroyed) return
+    this.isConcluded = true
+    const { failure } = this.#receivers!
+    if (failure !== null) throw failure
   }
 
   /** Waits until the stream has started and every receiver has read that many bytes, or until it is destroyed. */

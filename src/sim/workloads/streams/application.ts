@@ -114,7 +114,8 @@ export class Streamer implements Application {
     this.#open.add(record)
     this.#stage.timeline.count(this.process.host, 'streams', `${record.name} on "${channel}"`)
     const unwatch = this.#watchViews(group, record)
-    writer.on('finish', () => this.#takeReceipts(group, written))
+    for (const name of ['finish', 'error'])
+      writer.on(name, () => writer.isConcluded && this.#takeReceipts(group, written))
     this.#produce(written, number)
     const error: TuttiError | undefined = await finished(writer).catch(error => error)
     unwatch()
@@ -172,7 +173,7 @@ export class Streamer implements Application {
   }
 
   #takeReceipts(group: Group, { record, writer }: Written): void {
-    record.receipts = writer.receivers.map(({ member, state }) => {
+    record.receipts = writer.receivers.map(({ member, state, bytesRead }) => {
       const id = idOf(member)
       const since = record.views.findIndex(others => others.includes(id))
       const reading = record.readings.find(each => each.member === id)
@@ -180,6 +181,7 @@ export class Streamer implements Application {
       return {
         member: id,
         state,
+        bytesRead,
         hasRemained: record.views.slice(since).every(others => others.includes(id)),
         listens: this.#stage.applicationOf(member)?.listensOn.includes(record.channel) ?? false,
         reading: reading && { ...reading },

@@ -47,6 +47,20 @@ export const STREAM_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     }
   },
 
+  /**
+   * A writer fails if a receiver has failed or left, and otherwise finishes. A receiver that left before it read
+   * anything does not count if another one has the data.
+   */
+  *'stream-outcome'({ outcome, receipts }) {
+    if (receipts === undefined) return
+    const isStored = receipts.some(({ state }) => state === 'done')
+    const lacking = receipts.find(
+      ({ state, bytesRead }) => state === 'failed' || (state === 'left' && (bytesRead > 0 || !isStored)),
+    )
+    if (outcome === 'finished' && lacking) yield `finished although ${lacking.member} has ${lacking.state}`
+    if (outcome === 'ERR_TUTTI_STREAM' && !lacking) yield 'failed although no receiver lacks it'
+  },
+
   /** A writer is at most one window ahead of a reader's buffer. */
   *'stream-memory'({ readings }) {
     for (const { member, leadBytesMax, leadBytesAllowed } of readings)

@@ -22,10 +22,11 @@ export interface StreamReading {
   isStored: boolean
 }
 
-/** What was true of a receiver when the writer finished. */
+/** What was true of a receiver when the writer finished, or failed because of its receivers. */
 export interface StreamReceipt {
   readonly member: string
   readonly state: StreamReceiver['state']
+  readonly bytesRead: number
   /** Whether it has been in each of the sender's views since the start. */
   readonly hasRemained: boolean
   /** Whether it had a listener the whole time. */
