@@ -72,14 +72,15 @@ export class LanSession {
       this.#resolve = resolve
       this.#reject = reject
     })
-    // With logs, a member that is slow to join gets the first notes of its run as a replay, before it has any view.
-    const replayed: Message[] = []
+    // With logs, a member that is slow to join gets the first notes of its run from its log, before it has any view.
+    let early: Message[] | null = []
     group
       .on('view', (view, { joined }) => {
         this.#onView(view, joined)
-        for (const message of replayed.splice(0)) this.#onMessage(message)
+        for (const message of early ?? []) this.#onMessage(message)
+        early = null
       })
-      .on('message', message => (message.replay ? void replayed.push(message) : this.#onMessage(message)))
+      .on('message', message => (early ? void early.push(message) : this.#onMessage(message)))
       .on('told', message => this.#onMessage(message))
       .on('rejoining', () => this.#onExcluded())
       .on('error', ({ message }) => listeners.onNotice?.(message))

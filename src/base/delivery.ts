@@ -45,8 +45,6 @@ export type CheckpointTask =
       readonly head: Uint8Array
       /** New members wait for this checkpoint, and the next one may be far off. */
       readonly opensEpoch: boolean
-      /** A restart replays only the messages after it. */
-      readonly trimsLog: boolean
       readonly save: (checkpoint: { readonly chunks: readonly Uint8Array[]; readonly digest: string } | null) => void
     }
 
@@ -66,7 +64,7 @@ export interface ViewNumbers {
 
 /** @internal */
 type DeliveryHead = Pick<Delivery, 'type' | 'from' | 'order' | 'safe' | 'rank' | 'first'> &
-  Partial<Pick<Delivery, 'index' | 'isAssembled' | 'channel' | 'check' | 'replay' | 'sharesPacket'>> & {
+  Partial<Pick<Delivery, 'index' | 'isAssembled' | 'channel' | 'check' | 'replay' | 'isFromLog' | 'sharesPacket'>> & {
     readonly view: ViewNumbers
     readonly slab: Slab
     readonly packetsMax?: number | undefined
@@ -115,7 +113,9 @@ export class Delivery {
   readonly check: number
   /** @internal The first message follows one of another channel in its packet. */
   readonly sharesPacket: boolean
-  /** Whether the messages are replayed from this member's log. */
+  /** @internal The messages were read from this member's log, so they hold up no sender. */
+  readonly isFromLog: boolean
+  /** Whether this member may have had the messages before, or they are the history that a new log has received. */
   readonly replay: boolean
 
   /** @internal */
@@ -137,6 +137,7 @@ export class Delivery {
     this.channel = channel
     this.check = check
     this.replay = replay
+    this.isFromLog = head.isFromLog ?? false
     this.sharesPacket = sharesPacket
     this.#packetsMax = packetsMax ?? UNBOUNDED
     this.#spans = new Array(2 * (packetsMax ?? (sharesPacket ? 1 : PACKETS_AT_FIRST)))

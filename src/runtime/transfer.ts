@@ -42,4 +42,6 @@ export interface TransferListener {
    * The group has lost messages that the application has received. Returns whether a listener has emptied its state.
    */
   onReset(): boolean
+  /** A checkpoint has replaced messages that the application lacks. That matters only if it reads messages. */
+  onGap(error: TuttiError): void
 }

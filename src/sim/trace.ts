@@ -98,8 +98,8 @@ type MemberEvent =
       /** Absent if the message is not safe. */
       readonly safe?: boolean | 'close'
       /**
-       * The message comes from a log, outside any view. The checkers count it only if it belongs to the member's next
-       * view.
+       * The member may have had the message before. Like any message from a log, it comes outside any view, and the
+       * checkers count it only if it belongs to the member's next view.
        */
       readonly replay?: boolean
       readonly data: Payload

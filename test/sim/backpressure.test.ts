@@ -21,7 +21,7 @@ const call: ApiCall = {
 }
 const refused = { route: 'a to all', from: 'a', to: undefined, bytes: 1_000 }
 const message = { ...refused, acceptedMs: 1 }
-const reads = (...ids: number[]) => ids.map(id => ({ id, atMs: 300, isReplay: false }))
+const reads = (...ids: number[]) => ids.map(id => ({ id, atMs: 300, isFromLog: false }))
 const reception: Reception = {
   member: 'b',
   isPermanent: true,
@@ -56,7 +56,7 @@ test.each<[string, Partial<BackpressureHistory>]>([
   ['a wait beyond the read-ahead limit', called({ isInLoop: true, failure: failure('UNREAD') })],
   [
     'messages that wait in the log',
-    received({ unreadBytesMax: 0, reads: reads(0, 1, 2).map(read => ({ ...read, isReplay: true })) }),
+    received({ unreadBytesMax: 0, reads: reads(0, 1, 2).map(read => ({ ...read, isFromLog: true })) }),
   ],
   ['a joiner that lacks the beginning', received({ isPermanent: false, reads: reads(1, 2), applied: [2] })],
 ])('%s passes', (_, change) => expect(checkBackpressure({ ...good, ...change })).toEqual([]))

@@ -118,7 +118,7 @@ export class ByzantineEngine implements MemberEngine {
     // Towards the application.
     this.#blockSender = new BlockSender(session, roster.size)
     this.#publisher = new BatchPublisher(ledger, checkpoints, config, outbox, counters, each => this.#endpointOf(each))
-    this.#joiner = new ByzantineJoiner(ledger, this.#publisher, outbox)
+    this.#joiner = new ByzantineJoiner(ledger, this.#publisher, outbox, journal?.voter?.batch?.height ?? 0)
     this.#waits = new WaitReporter({ name, isStalled }, this.#blockSender, ledger, outbox, counters)
     this.#meter = new SendMeter(config, counters, outbox.tally, nowMs)
 

@@ -20,12 +20,15 @@ export class ByzantineJoiner {
   readonly #outbox: Outbox
   /** The position that this member has read from its log. */
   readonly #recovered: CheckpointPosition
+  /** The height of its last logged vote. The log has a vote before the delivery, and the decision only later. */
+  readonly #votedHeight: number
 
-  constructor(ledger: Ledger, publisher: BatchPublisher, outbox: Outbox) {
+  constructor(ledger: Ledger, publisher: BatchPublisher, outbox: Outbox, votedHeight: number) {
     this.#ledger = ledger
     this.#publisher = publisher
     this.#outbox = outbox
     this.#recovered = ledger.position
+    this.#votedHeight = votedHeight
   }
 
   get hasJoined(): boolean {
@@ -51,14 +54,17 @@ export class ByzantineJoiner {
     const { events } = this.#outbox
     const ledger = this.#ledger
     const checkpoint = ledger.checkpoints.at(-1)
-    if (isFirstStart && ledger.position.numbers[rank] > decided) events.push({ type: 'started-before' })
+    const hasRunBefore = ledger.position.numbers[rank] > decided
+    if (isFirstStart && hasRunBefore) events.push({ type: 'started-before' })
     if (roster.digest !== listed.digest) events.push({ type: 'relisted', names: roster.names })
     // A restored log begins in the old group's lineage.
     const { lineage } = (checkpoint ?? ledger.at(1)!).position
     this.#publisher.begin(lineage, checkpoint?.position ?? ledger.origin, checkpoint?.state)
+    const isLogReplaced = journal !== undefined && hasRunBefore && this.#recovered.height === 0
+    const knownHeight = isLogReplaced ? ledger.height : Math.max(this.#recovered.height, this.#votedHeight)
     for (let height = (checkpoint?.height ?? 0) + 1; height < ledger.height; height++) {
       const entry = ledger.at(height)!
-      const source = height > this.#recovered.height ? 'backlog' : 'log'
+      const source = height > knownHeight ? 'backlog' : 'replay'
       this.#publisher.publish({ ...entry, runs: ledger.runsOf(entry.blocks) }, decided | 0, source)
     }
     if (journal === undefined) return

@@ -21,7 +21,7 @@ const SETTLED = channelTag('tutti:settled' satisfies ReservedChannel)
 const DELIVERY_BYTES = 512
 
 /** Only live messages count as unread: the application cannot read the others before `join` resolves. */
-type BatchSource = 'live' | 'backlog' | 'log'
+type BatchSource = 'live' | 'backlog' | 'replay'
 
 /** A block stays in memory as long as any of its deliveries is unread. */
 interface HeldBlock {
@@ -141,7 +141,7 @@ export class BatchPublisher {
           packetsMax: spans.length / 3,
           channel,
           check,
-          replay: source === 'log',
+          replay: source === 'replay',
         })
         for (let at = 0; at < spans.length; at += 3) delivery.add(decided, spans[at], spans[at + 1], spans[at + 2])
         index += count

@@ -69,7 +69,7 @@ export class Parking {
   #unread(queues: Iterable<EventQueue> = this.#queues.values(), transferred = this.#transferred()): Delivery[][] {
     if (!this.#context.hasParking) return []
     const { isParked, countsAsRead } = this.#context.unread
-    const isLeftOut = (delivery: Delivery): boolean => delivery.replay || countsAsRead(delivery)
+    const isLeftOut = (delivery: Delivery): boolean => delivery.isFromLog || countsAsRead(delivery)
     const queued = [...queues].map(queue => queue.unread(isLeftOut, isParked))
     return [...queued, unreadAmong(transferred, 0, isLeftOut, isParked)]
   }

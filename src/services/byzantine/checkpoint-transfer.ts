@@ -7,6 +7,7 @@ import type { EventQueue } from '../../runtime/event-queue.js'
 import type { Transfer, TransferListener } from '../../runtime/transfer.js'
 import { readU32 } from '../../wire/header.js'
 import { chunksOf, SNAPSHOT_PARTS_PER_TURN } from '../chunks.js'
+import { reportGap } from '../transfer/replay-gap.js'
 import type { ByzantineReplicas } from './replicas.js'
 import type { Steps } from './scheduler.js'
 import { digestInSteps } from './snapshot-codec.js'
@@ -54,8 +55,11 @@ export class CheckpointTransfer implements Transfer {
   /** Oldest first. */
   readonly #drafts = new Set<Draft>()
   #restoring = Promise.resolve(null)
-  #hasMessages = false
-  #hasWarned = false
+  /**
+   * The index of a checkpoint that this member has restored without `state`, or 0. A checkpoint does not say whether it
+   * replaces messages or only changes of states. So the gap is reported before the next message.
+   */
+  #gapIndex = 0
   /** The number of drafts that were given up since the last checkpoint. */
   #lostDrafts = 0
   #hasFailed = false
@@ -77,7 +81,11 @@ export class CheckpointTransfer implements Transfer {
   }
 
   hold(batch: DeliveredEvent[]): boolean {
-    this.#hasMessages ||= this.#context.options.receive && batch.some(({ type }) => type === 'messages')
+    const index = this.#gapIndex
+    if (index > 0 && batch.some(({ type }) => type === 'messages')) {
+      this.#gapIndex = 0
+      this.#events.source(() => this.#reportGap(index))
+    }
     return this.#hasFailed
   }
 
@@ -103,10 +111,7 @@ export class CheckpointTransfer implements Transfer {
     if (this.#drafts.size === DRAFTS_MAX) this.#conclude(this.#drafts.values().next().value!)
     this.#drafts.add(draft)
     this.#replicas.inputs.add(() => this.#capture(draft))
-    if (state === undefined) {
-      if (task.trimsLog) this.#warnOfLoss()
-      return this.#fill(draft, { state: [] })
-    }
+    if (state === undefined) return this.#fill(draft, { state: [] })
     const released = Promise.withResolvers<null>()
     let hasBegun = false
     const begin = (): Promise<null> => {
@@ -210,21 +215,21 @@ export class CheckpointTransfer implements Transfer {
     reporter.warn('TUTTI_CHECKPOINT_SKIPPED', `${problem}. The log and the memory usage grow meanwhile. ${remedy}`)
   }
 
-  #warnOfLoss(): void {
-    const { engine, reporter } = this.#context
-    if (!engine.isLogged || !this.#hasMessages || this.#hasWarned) return
-    this.#hasWarned = true
-    const problem = 'a checkpoint replaces messages in the log, so a restart will not replay them'
-    reporter.warn('TUTTI_REPLAY_INCOMPLETE', `${problem}. Pass the option \`state\` at all members`)
+  async #reportGap(index: number): Promise<null> {
+    await reportGap(index, 'Pass the option `state` at all members', this.#context, this.#events, this.#listener)
+    return null
   }
 
   #restore(checkpoint: Uint8Array, epoch: EpochMembers, index: number): void {
-    const { options, lifecycle, self } = this.#context
+    const { options, lifecycle, self, engine } = this.#context
     const { state } = options
     const end = 4 + readU32(checkpoint, 0)
     for (const draft of this.#drafts) this.#forget(draft)
     this.#replicas.inputs.add(() => this.#replicas.restore(checkpoint.subarray(4, end), epoch), end)
-    if (state === undefined) return
+    if (state === undefined) {
+      if (engine.isLogged && options.receive) this.#gapIndex = index
+      return
+    }
     const restore = (): Promise<null> => this.#restoreState(state, checkpoint.subarray(end), index)
     if (lifecycle.hasJoined) return this.#events.source(restore)
     // The member may skip to a later checkpoint before the application has restored the first.

@@ -51,15 +51,6 @@ export class LogWarnings {
     this.#reported.delete('TUTTI_CHECKPOINT_FAILED')
   }
 
-  onSkipped(index: number): void {
-    const problem =
-      `the messages up to index ${index} cannot be replayed, because another member has replaced them with a ` +
-      'checkpoint of its application state'
-    const remedy =
-      'Pass the option `state` here too, or set log.checkpointBytes to Infinity at the members that have that option'
-    this.#warn('TUTTI_REPLAY_INCOMPLETE', `${problem}. ${remedy}`)
-  }
-
   #warn(code: string, text: string, subject = ''): void {
     if (this.#reported.has(code + subject)) return
     this.#reported.add(code + subject)

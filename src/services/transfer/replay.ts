@@ -2,19 +2,29 @@ import { type DeliveredEvent, Delivery } from '../../base/delivery.js'
 import { stateError, TuttiError } from '../../base/errors.js'
 import { Slab } from '../../base/slab.js'
 import type { GroupState, RecoveredEvent, RemovedMessages, View } from '../../base/types.js'
-import { applicationChunks, type LoadedState, lastState } from '../../log/checkpoint-state.js'
+import { applicationChunks, type LoadedState, lastState, type SavedStates } from '../../log/checkpoint-state.js'
 import type { HistoryRecord } from '../../log/history.js'
 import { history } from '../../log/history.js'
 import { firstMessagesOf, MESSAGES_HEAD_BYTES, senderIn } from '../../log/messages-record.js'
+import { replacedIndexIn } from '../../log/persistent-state.js'
 import { publish } from '../../protocol/view/published.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import type { Journal } from '../../runtime/journal.js'
 import type { TransferListener } from '../../runtime/transfer.js'
 import type { AgreedView } from '../../wire/view-codec.js'
+import { KnownMessages } from './known-messages.js'
+import { reportGap } from './replay-gap.js'
 
 /** The application receives events as they arrive once it is at most this many records behind. */
 const LAG_MAX = 1_000
+
+const GAP_REMEDIES = {
+  unrestored: 'Pass the option `state` here too, or set log.checkpointBytes to Infinity at the members that have it',
+  dropped: 'Dedicated servers keep no old messages, so keep data that must last in a map',
+}
+
+type ReplayListener = Pick<TransferListener, 'onError' | 'onReset' | 'onGap'>
 
 /** One pass of the application through the log. It begins when the application has processed all earlier events. */
 interface Reading {
@@ -25,6 +35,8 @@ interface Reading {
   /** Index of the last message to read. Later ones wait at the gate. Infinite until the application has caught up. */
   lastIndex: number
   isStopped: boolean
+  /** Resolves when the log so far is on disk, or the reading is stopped. */
+  readonly ready: PromiseWithResolvers<void>
 }
 
 /**
@@ -35,11 +47,12 @@ interface Reading {
 export class Replay {
   /** What the next `recovered` event reports as removed. */
   removed: RemovedMessages | undefined
+  readonly known: KnownMessages
   readonly #journal: Journal
   readonly #state: GroupState | undefined
   readonly #context: MemberContext
   readonly #events: EventQueue
-  readonly #listener: Pick<TransferListener, 'onError' | 'onReset'>
+  readonly #listener: ReplayListener
   /** Index of the last message that the application has received, or will receive from the queue. */
   #position = 0
   /** Index of the last message that the application reads from the log, or has read there. */
@@ -54,8 +67,9 @@ export class Replay {
   #hasFailed = false
   readonly #published = new WeakMap<AgreedView, View>()
 
-  constructor(context: MemberContext, events: EventQueue, listener: Pick<TransferListener, 'onError' | 'onReset'>) {
+  constructor(context: MemberContext, events: EventQueue, listener: ReplayListener) {
     this.#journal = context.journal!
+    this.known = new KnownMessages(this.#journal.persisted)
     this.#state = context.options.state
     this.#context = context
     this.#events = events
@@ -102,7 +116,11 @@ export class Replay {
       last: Number.POSITIVE_INFINITY,
       lastIndex: Number.POSITIVE_INFINITY,
       isStopped: false,
+      ready: Promise.withResolvers(),
     }
+    this.known.onLogComplete(this.#journal.persisted, this.#context.self)
+    // R28: a power cut could otherwise erase these messages here, and this member's view at the others.
+    this.#journal.sync(this.#reading.ready.resolve)
     const batches = this.#read(this.#reading, goLive)
     this.#events.source(async () => {
       try {
@@ -117,11 +135,14 @@ export class Replay {
 
   /** Ends a reading that has not caught up. The next one continues there. */
   stop(): void {
-    if (this.#reading !== null) this.#reading.isStopped = true
+    if (this.#reading === null) return
+    this.#reading.isStopped = true
+    this.#reading.ready.resolve()
     this.#reading = null
   }
 
   async *#read(reading: Reading, goLive: () => DeliveredEvent[]): AsyncGenerator<DeliveredEvent[], undefined> {
+    await reading.ready.promise
     if (reading.isStopped) return
     const release = this.#journal.retain('records')
     let last: DeliveredEvent[] | undefined
@@ -157,7 +178,7 @@ export class Replay {
       if (upTo >= next) await this.#journal.whenWritten(upTo)
       for await (const entries of history(port, persisted, next - 1, upTo, { asOf: reading.last })) {
         if (reading.isStopped) return
-        const batch = entries.flatMap(entry => this.#deliveryOf(entry, reading) ?? [])
+        const batch = entries.flatMap(entry => this.#deliveriesOf(entry, reading))
         for (const { count } of batch) replayed += count
         if (batch.length > 0) yield batch
       }
@@ -179,13 +200,17 @@ export class Replay {
     this.#orphans += orphans
     this.#cutTo = Number.POSITIVE_INFINITY
     events.position = this.#position
+    this.known.onRewind(this.#position)
     if (orphans === 0 && this.#position > 0 && this.#position >= persisted.trimmedIndex) return this.#position
     // No checkpoint may be written while the state is replaced.
     this.#isRewinding = true
     const checkpoint = await lastState(port, persisted)
     if (checkpoint?.states.stateless === false && this.#state !== undefined)
       await this.#restore(checkpoint, this.#state)
-    else if (orphans > 0) this.#reset(orphans)
+    else {
+      if (orphans > 0) this.#reset(orphans)
+      if (checkpoint !== undefined) await this.#skip(checkpoint.states)
+    }
     this.#isRewinding = false
     events.position = Math.max(this.#position, checkpoint?.states.index ?? 0)
     return events.position
@@ -202,6 +227,15 @@ export class Replay {
     this.#position = index
   }
 
+  /** The application continues after a checkpoint, from which it gets no state. */
+  async #skip(states: SavedStates): Promise<void> {
+    if (replacedIndexIn(states) <= this.#position || this.#context.options.witness) return
+    const remedy = GAP_REMEDIES[states.stateless ? 'dropped' : 'unrestored']
+    await reportGap(states.index, remedy, this.#context, this.#events, this.#listener)
+    // The next reading does not report the same gap.
+    this.#position = states.index
+  }
+
   #reset(orphans: number): void {
     this.#position = 0
     if (this.#listener.onReset()) return
@@ -213,17 +247,30 @@ export class Replay {
     this.#context.reporter.alert(error)
   }
 
-  /** The messages of a record that the application has not received, or null. */
-  #deliveryOf({ record, view, messages }: HistoryRecord, reading: Reading): Delivery | null {
+  /** The messages of a record that the application needs: first those that it may have had before, then the others. */
+  #deliveriesOf(entry: HistoryRecord, reading: Reading): Delivery[] {
+    const known = this.#deliveryOf(entry, reading, Math.min(this.known.upTo, reading.lastIndex))
+    const unknown = this.#deliveryOf(entry, reading, reading.lastIndex)
+    return [known, unknown].filter(delivery => delivery !== null)
+  }
+
+  /** The messages of a record from the position of the reading up to the index `upTo`, or null. */
+  #deliveryOf({ record, view, messages }: HistoryRecord, reading: Reading, upTo: number): Delivery | null {
     if (view === undefined || messages?.channel !== 0) return null
     const { rank, safe, index } = messages
-    const end = Math.min(messages.last, reading.lastIndex)
+    const end = Math.min(messages.last, upTo)
     const count = end - index + 1
     if (count <= 0 || end <= reading.position) return null
     const { body } = count < messages.count ? firstMessagesOf(record, count) : record
     if (!this.#published.has(view)) this.#published.set(view, publish(view))
     const from = senderIn(this.#published.get(view)!, rank)
-    const packet = { first: 0, slab: new Slab(body, null), packetsMax: 1, replay: true }
+    const packet = {
+      first: 0,
+      slab: new Slab(body, null),
+      packetsMax: 1,
+      isFromLog: true,
+      replay: end <= this.known.upTo,
+    }
     const delivery = new Delivery({ type: 'messages', from, view, order: 'total', safe, index, rank, ...packet })
     delivery.add(0, MESSAGES_HEAD_BYTES, body.length, count)
     if (index <= reading.position) delivery.keepLast(end - reading.position)

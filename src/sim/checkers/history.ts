@@ -1,5 +1,6 @@
 import type { TraceLine } from '../trace.js'
 import { attribute, revealOrders } from './attribution.js'
+import { readFromLogs } from './catching-up.js'
 import { type Decree, noteAgreement } from './decree.js'
 import { counted, Keys, type Life, type SentMessage, type Stay, selfOf, type Tell, type TracedProcess } from './life.js'
 import { place } from './placement.js'
@@ -40,7 +41,7 @@ type MessageEvent = Extract<Event, { event: 'message' }>
 const idOf = ({ incarnation, view, index, token }: MessageEvent): string => `${incarnation} ${view} ${index} ${token}`
 
 export function historyOf(trace: readonly TraceLine[]): History {
-  const reader = new TraceReader()
+  const reader = new TraceReader(readFromLogs(trace))
   for (const line of trace) reader.read(line)
   return reader.history()
 }
@@ -97,6 +98,11 @@ class TraceReader {
   #hasChannels = false
   #seats = 0
   #line = -1
+  readonly #fromLogs: ReadonlySet<TraceLine>
+
+  constructor(fromLogs: ReadonlySet<TraceLine>) {
+    this.#fromLogs = fromLogs
+  }
 
   read(line: TraceLine): void {
     this.#line++
@@ -182,8 +188,8 @@ class TraceReader {
         process.unreadView = { ...line, view: `${line.lineage} ${line.id}` }
         break
       case 'message':
-        life.hasReplayed ||= line.replay === true
-        if (!line.replay) this.#deliver(reading, line)
+        life.hasReplayed ||= this.#fromLogs.has(line)
+        if (!this.#fromLogs.has(line)) this.#deliver(reading, line)
         else if (line.index! > (reading.replayed.at(-1)?.index ?? 0)) reading.replayed.push(line)
         else reading.replayed = [line]
         break

@@ -1,3 +1,4 @@
+import { readFromLogs } from './catching-up.js'
 import { type Checker, safety } from './checker.js'
 import { shown } from './life.js'
 
@@ -5,8 +6,9 @@ import { shown } from './life.js'
 export const tokens: Checker = safety('tokens', (_, report, trace) => {
   /** By process, the highest token so far. */
   const highest = new Map<string, number>()
+  const fromLogs = readFromLogs(trace)
   for (const line of trace) {
-    if (!('event' in line) || line.event !== 'message' || line.replay || line.token === undefined) continue
+    if (!('event' in line) || line.event !== 'message' || fromLogs.has(line) || line.token === undefined) continue
     const { process, token, from, data } = line
     const before = highest.get(process) ?? 0
     if (token <= before) {

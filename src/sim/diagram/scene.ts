@@ -198,14 +198,17 @@ export class Scene {
 
   #listen(group: Group, lane: string): void {
     const known = this.#knowledge.get(lane)!
+    let hasView = false
     group.on('message', message => {
       const label = message.text()
-      const isReplay = message.replay === true
+      // A member reads its log before its first view, also the messages that it has only just fetched.
+      const isReplay = !hasView
       const sinceMs = known.deliver(label, message.from.name) ?? this.nowMs
       this.mark({ kind: 'delivery', lane, label, arrivedMs: isReplay ? this.nowMs : sinceMs, isReplay })
       this.#markKnowledge(lane)
     })
     group.on('view', (view, change) => {
+      hasView = true
       const { lineage, id, members } = view
       const names = members.map(({ name }) => name)
       this.mark({ kind: 'view', lane, lineage, id, members: names, cause: causeOf(change, lane) })

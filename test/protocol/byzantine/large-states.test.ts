@@ -100,7 +100,6 @@ describe('a large snapshot', () => {
   })
 
   test('B32: it outlives a power cut, although no member opens the state again', { tags: 'slow' }, async () => {
-    allowWarnings('TUTTI_REPLAY_INCOMPLETE')
     const world = new ByzantineWorld({ log: { dir: 'log' }, checkpointBytes: 524_288 })
     const [a, b] = await world.startAll()
     const [replica] = await begin(world, [a, b])
@@ -115,7 +114,6 @@ describe('a large snapshot', () => {
   })
 
   test('B33: a promise outlives the checkpoints that lack it', { tags: 'slow' }, async () => {
-    allowWarnings('TUTTI_REPLAY_INCOMPLETE')
     const world = new ByzantineWorld(LOGGED)
     const [a, b] = await world.startAll()
     const [replica, other] = await begin(world, [a, b])

@@ -62,7 +62,6 @@ test('a program without `state` keeps the messages that follow a checkpoint, als
 })
 
 test('a state replaces its messages, and is carried over while only a map changes', { tags: 'slow' }, async () => {
-  allowWarnings('TUTTI_REPLAY_INCOMPLETE')
   const world = new SmallLogs()
   const a = await world.spawn('a')
   await world.fill(a, 10)
@@ -70,8 +69,7 @@ test('a state replaces its messages, and is carried over while only a map change
   expect(world.logBytes('a')).toBeLessThan(20_000)
   world.cutPower('a')
   for (const name of ['a', 'b']) expect((await world.spawn(name)).texts).toEqual(a.texts)
-  await world.spawn('c', stateless)
-  expect(world.warnings).toEqual([expect.stringMatching(/^\w TUTTI_REPLAY_INCOMPLETE/)])
+  expect((await world.spawn('c', stateless)).errors).toMatchObject([{ code: 'ERR_TUTTI_REPLAY_INCOMPLETE' }])
 })
 
 test('a large state is written again only when the log has grown by its size, also after a restart', async () => {

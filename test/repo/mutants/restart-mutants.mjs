@@ -9,6 +9,55 @@ const mutant = (name, file, find, replace, test) => ({
 /** Edits that break the rules for re-forms, first starts, slow restarts and broken links; see mutants.mjs. */
 export const restartMutants = [
   mutant(
+    'every message from the log has replay',
+    'services/transfer/replay.ts',
+    'replay: end <= this.known.upTo',
+    'replay: true',
+    'protocol/recovery/replay-flag',
+  ),
+  mutant(
+    'replay ends with the own log (R28)',
+    'services/transfer/known-messages.ts',
+    'isNew || at >= 0',
+    'isNew',
+    'protocol/recovery/replay-flag',
+  ),
+  mutant(
+    'missed messages are read before they are on disk (R28)',
+    'services/transfer/replay.ts',
+    'await reading.ready.promise',
+    '',
+    'protocol/recovery/replay-flag',
+  ),
+  mutant(
+    'a message that comes again after a reset has no replay',
+    'services/transfer/known-messages.ts',
+    'Math.max(this.#upTo, position)',
+    'this.#upTo',
+    'protocol/recovery/replay-flag',
+  ),
+  mutant(
+    'a message in the place of an orphan has replay',
+    'services/transfer/log-receiver.ts',
+    'if (hasOrphans) host.onOrphans(shared)',
+    '',
+    'protocol/recovery/replay-flag',
+  ),
+  mutant(
+    'a gap behind a checkpoint is silent',
+    'services/transfer/replay.ts',
+    'await this.#skip(checkpoint.states)',
+    'void 0',
+    'protocol/recovery/replay-gaps',
+  ),
+  mutant(
+    'dedicated servers drop messages in silence',
+    'services/checkpoint/checkpointer.ts',
+    'Math.max(persisted.replacedIndex, persisted.applicationIndex)',
+    '0',
+    'protocol/recovery/replay-gaps',
+  ),
+  mutant(
     'a merge ignores re-forms',
     'protocol/membership/quorum/precedence.ts',
     '? 0 : a - b',

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { checkRecovery, type Holding, type ReceivedLine } from '../../../src/sim/workloads/recovery/checkers.js'
+import { checkReplayFlags, type FlaggedDelivery } from '../../../src/sim/workloads/recovery/replay-flags.js'
 
 const line = (index: number, text: string, from = 'a'): ReceivedLine => ({ index, from, text })
 const GOOD: Holding = { name: 'a', lines: [line(1, 'x'), line(2, 'y')], entries: [['key', 1]] }
@@ -30,4 +31,20 @@ test.each<[string, Partial<Holding>]>([
   ['equal-states: b has another state than a', { entries: [['key', 2]] }],
 ])('%s', (violation, broken) => {
   expect(check(broken)).toContain(violation)
+})
+
+const delivery = (process: string, replay: boolean, isOfOwnTime = false): FlaggedDelivery => ({
+  host: 'a',
+  process,
+  text: 'x',
+  replay,
+  isOfOwnTime,
+})
+
+test.each<[string[], FlaggedDelivery[]]>([
+  [[], [delivery('a#1', false, true), delivery('a#1', true, true), delivery('a#2', true)]],
+  [['has "x" again, without replay'], [delivery('a#1', false), delivery('a#2', false)]],
+  [['has "x" for the first time, with replay'], [delivery('a#1', true, true)]],
+])('replay-flag: %j', (expected, deliveries) => {
+  expect(checkReplayFlags(deliveries).map(({ what }) => what)).toEqual(expected)
 })

@@ -39,7 +39,6 @@ export class CheckpointKeeper {
     return {
       head: checkpointHead(position),
       opensEpoch,
-      trimsLog,
       save: made => this.#save(position, made && checkpointOf(made.chunks, made.digest), trimsLog),
     }
   }

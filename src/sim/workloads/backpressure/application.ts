@@ -61,6 +61,8 @@ export class Shop implements Application {
   #group!: Group
   #map!: ReplicatedMap<number>
   #transactions!: Transactions
+  /** The group's messages before its first view come from the log. */
+  #hasView = false
 
   constructor(process: HostProcess, stage: BackpressureStage, restoresSlowly: boolean) {
     const name = process.host
@@ -195,8 +197,10 @@ export class Shop implements Application {
     for (const stream of STREAMS) {
       const reader = this.#stage.plan.readers.find(reader => reader.name === this.name && reader.stream === stream)
       const emitter: EventEmitter = this.#messenger(stream)
-      if (reader === undefined) for (const type of ['message', 'told']) emitter.on(type, event => this.#read(event))
-      else this.#iterate(reader).catch(error => this.#onFailed(error))
+      if (reader === undefined) {
+        emitter.on('view', () => this.#onView(stream))
+        for (const type of ['message', 'told']) emitter.on(type, event => this.#read(event, stream))
+      } else this.#iterate(reader).catch(error => this.#onFailed(error))
     }
   }
 
@@ -220,7 +224,8 @@ export class Shop implements Application {
     let callsLeft = LOOP_CALLS
     if (reader.style === 'absent') await relief
     for await (const event of messenger) {
-      if (!this.#read(event)) continue
+      if (event.type === 'view') this.#onView(reader.stream)
+      if (!this.#read(event, reader.stream)) continue
       if (reader.style === 'stuck') await relief
       else if (reader.style === 'slow') await Promise.race([relief, sim.sleep(SLOW_READ_MS)])
       else if (reader.style === 'loop' && callsLeft-- > 0) {
@@ -233,10 +238,15 @@ export class Shop implements Application {
     }
   }
 
+  #onView(stream: StreamKind): void {
+    this.#hasView ||= stream === 'group'
+  }
+
   /** Returns whether the event is a message. */
-  #read(event: GroupEvent): boolean {
+  #read(event: GroupEvent, stream: StreamKind): boolean {
     if (event.type !== 'message' && event.type !== 'told') return false
-    this.reception.reads.push({ id: event.data.readUInt32LE(), atMs: this.#stage.sim.nowMs, isReplay: event.replay })
+    const isFromLog = stream === 'group' && event.type === 'message' && !this.#hasView
+    this.reception.reads.push({ id: event.data.readUInt32LE(), atMs: this.#stage.sim.nowMs, isFromLog })
     return true
   }
 

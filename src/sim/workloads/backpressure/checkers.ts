@@ -124,9 +124,9 @@ function unreadLevels(
   { reads }: Reception,
   bytesOf: (message: BackpressureMessage) => number,
 ): { atMs: number; bytes: number }[] {
-  const changes = reads.flatMap(({ id, atMs, isReplay }) => {
+  const changes = reads.flatMap(({ id, atMs, isFromLog }) => {
     const { acceptedMs = atMs } = messages[id]
-    if (isReplay || acceptedMs >= atMs) return []
+    if (isFromLog || acceptedMs >= atMs) return []
     const bytes = bytesOf(messages[id])
     return [
       { atMs: acceptedMs, bytes },

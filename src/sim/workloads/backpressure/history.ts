@@ -63,8 +63,8 @@ export interface Reception {
   readonly member: string
   /** Whether the member was in the group from the first message to the last. */
   isPermanent: boolean
-  /** `id` is an index into `messages`. A replayed message has waited in the log. */
-  readonly reads: { readonly id: number; readonly atMs: number; readonly isReplay: boolean }[]
+  /** `id` is an index into `messages`. A message from the log has waited there, and not in memory. */
+  readonly reads: { readonly id: number; readonly atMs: number; readonly isFromLog: boolean }[]
   /** The applied writes, as indexes into `writes`. */
   readonly applied: number[]
   /** From this time on, all other members read without delay. */

@@ -1,10 +1,12 @@
 import { text } from 'node:stream/consumers'
+import type { Message } from '../../../base/delivery.js'
 import type { TuttiError } from '../../../base/errors.js'
 import type { ReplicatedMap } from '../../../recipes/map.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import type { Violation } from '../../checkers/index.js'
 import type { Application, HostProcess } from '../../cluster/process.js'
 import type { Holding, ReceivedLine } from './checkers.js'
+import type { FlaggedDelivery } from './replay-flags.js'
 
 /** What the application of a host does in one run. */
 export interface RecoveryProgram {
@@ -13,6 +15,9 @@ export interface RecoveryProgram {
   readonly hasMap: boolean
   /** Errors that no fault of the campaign explains. */
   readonly errors: Violation[]
+  /** The sender of each message so far, by its text. */
+  readonly sent: ReadonlyMap<string, string>
+  readonly deliveries: FlaggedDelivery[]
   /** How long a process waits before it opens the map. */
   mapDelayMs(): number
 }
@@ -23,6 +28,10 @@ export class Orders implements Application {
   map: ReplicatedMap<number> | undefined
   lines: ReceivedLine[] = []
   readonly #program: RecoveryProgram
+  /** The messages that were sent before this process first recovered. */
+  #earlier: ReadonlySet<string> | undefined
+  /** The messages in the states that this process has restored. */
+  readonly #restored = new Set<string>()
 
   constructor(process: HostProcess, program: RecoveryProgram) {
     this.process = process
@@ -60,17 +69,28 @@ export class Orders implements Application {
       snapshot: () => JSON.stringify(this.lines),
       restore: async (chunks: AsyncIterable<Buffer>) => {
         this.lines = JSON.parse(await text(chunks))
+        for (const line of this.lines) this.#restored.add(line.text)
       },
     }
     const group = await process.join({ ...options, state: hasState ? state : undefined })
-    group.on('message', message =>
-      this.lines.push({ index: message.index!, from: message.from.name, text: message.text() }),
-    )
+    group.on('message', message => this.#onMessage(message))
+    group.once('recovered', () => {
+      this.#earlier = new Set(this.#program.sent.keys())
+    })
     group.on('reset', () => this.lines.splice(0))
     group.on('error', error => this.#note(error))
     if (!hasMap) return
     await process.sleep(mapDelayMs())
     this.map = await process.release.ReplicatedMap.open<number>(group, 'stock')
+  }
+
+  #onMessage(message: Message<'message'>): void {
+    const { host, id, isOld } = this.process
+    const text = message.text()
+    this.lines.push({ index: message.index!, from: message.from.name, text })
+    if (this.#program.options.log === undefined) return
+    const isOfOwnTime = !isOld && this.#earlier?.has(text) === false && !this.#restored.has(text)
+    this.#program.deliveries.push({ host, process: id, text, replay: message.replay, isOfOwnTime })
   }
 
   #note({ code, message }: TuttiError): void {

@@ -10,6 +10,7 @@ import type { Simulation } from '../../simulation.js'
 import type { Verdict, Workload } from '../../workload.js'
 import { Orders, type RecoveryProgram } from './application.js'
 import { checkRecovery, RECOVERY_CHECKERS } from './checkers.js'
+import { checkReplayFlags } from './replay-flags.js'
 
 const SIZES = [2, 2, 3, 3, 3, 3, 4, 5]
 const STEPS = [3, 5, 8, 14]
@@ -25,7 +26,7 @@ export interface RecoveryOptions extends ClusterOptions {}
  */
 export function recoveryWorkload(options: RecoveryOptions = {}): Workload {
   if (options.logs === false) throw new RangeError('the workload recovery is about logs, and cannot run without them')
-  const guarantees = [...Object.keys(RECOVERY_CHECKERS), 'no-errors']
+  const guarantees = [...Object.keys(RECOVERY_CHECKERS), 'replay-flag', 'no-errors']
   return clusterWorkload({ ...options, logs: options.logs ?? true }, { name: 'recovery', guarantees, Run: RecoveryRun })
 }
 
@@ -53,7 +54,8 @@ class RecoveryRun {
     const log = { dir: LOG_DIR, sync: random.pick(['always', 'interval', 'never'] as const), checkpointBytes }
     const [hasState, hasMap] = [random.chance(0.5), random.chance(0.3)]
     const options = { packetBytes, log, limits: isSlow ? { heldBytesMax: 0 } : {} }
-    const program = { options, hasState, hasMap, errors: [], mapDelayMs: () => random.pick([0, 0, 1_000]) }
+    const mapDelayMs = () => random.pick([0, 0, 1_000])
+    const program = { options, hasState, hasMap, errors: [], sent: this.#sent, deliveries: [], mapDelayMs }
     // Alone, the guest would found a group without logs, whose writes are not durable.
     const guest = { ...program, hasState: false, options: { ...options, log: undefined, expect: 2 } }
     this.#random = random
@@ -284,6 +286,7 @@ class RecoveryRun {
       written: this.#written,
       hasGaps: this.#program.hasMap,
     })
-    return [...this.#program.errors, ...violations, ...this.#cluster.check()]
+    const { errors, deliveries } = this.#program
+    return [...errors, ...violations, ...checkReplayFlags(deliveries), ...this.#cluster.check()]
   }
 }
