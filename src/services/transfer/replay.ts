@@ -35,7 +35,7 @@ interface Reading {
   /** Index of the last message to read. Later ones wait at the gate. Infinite until the application has caught up. */
   lastIndex: number
   isStopped: boolean
-  /** Resolves when the log so far is on disk, or the reading is stopped. */
+  /** Resolves when the messages that this member has fetched are on disk, or the reading is stopped. */
   readonly ready: PromiseWithResolvers<void>
 }
 
@@ -118,9 +118,11 @@ export class Replay {
       isStopped: false,
       ready: Promise.withResolvers(),
     }
-    this.known.onLogComplete(this.#journal.persisted, this.#context.self)
-    // R28: a power cut could otherwise erase these messages here, and this member's view at the others.
-    this.#journal.sync(this.#reading.ready.resolve)
+    const { persisted } = this.#journal
+    this.known.onLogComplete(persisted, this.#context.self)
+    // R28: a power cut could otherwise erase the fetched messages here, and this member's view at the others.
+    if (persisted.index > this.known.upTo) this.#journal.sync(this.#reading.ready.resolve)
+    else this.#reading.ready.resolve()
     const batches = this.#read(this.#reading, goLive)
     this.#events.source(async () => {
       try {
