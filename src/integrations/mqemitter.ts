@@ -1,13 +1,16 @@
 import mqemitter, { type Message, type MQEmitter } from 'mqemitter'
 import { type Channel, type Message as Delivered, type Group, pack, TuttiError, unpack } from 'tutti'
 import { bound } from '../base/async-scope.js'
-import { warnOfForeignGroup } from '../base/foreign-group.js'
+import { refuseForeignGroup } from '../base/foreign-group.js'
+import { rejectUnknownOptions } from '../base/unknown-options.js'
 import type { PacketId } from '../services/machines/mqtt/packet.js'
 import { Persistence } from './mqtt/persistence.js'
 import { type ReportFailure, reporter, warnOfFailure } from './reporter.js'
 
 type Options = NonNullable<Parameters<typeof mqemitter>[0]>
 type Callback = (error?: Error) => void
+
+const OPTIONS = new Set(['name', 'concurrency', 'matchEmptyLevels', 'separator', 'wildcardOne', 'wildcardSome'])
 
 /** The function `mqemitter` also works as a class. Its own `emit` calls the listeners of this process. */
 const LocalEmitter = mqemitter as unknown as new (options: Options) => MQEmitter & { readonly closed: boolean }
@@ -38,13 +41,15 @@ export class MQEmitterTutti extends LocalEmitter {
   readonly #callbacks = new Map<number, Callback>()
 
   /** @param options  the options of `mqemitter`, and `name`, the channel that the emitters of a group share */
-  constructor(group: Group | Promise<Group>, { name = 'mqemitter', ...options }: Options & { name?: string } = {}) {
+  constructor(group: Group | Promise<Group>, given: Options & { name?: string } = {}) {
+    rejectUnknownOptions('MQEmitterTutti', given, OPTIONS)
+    const { name = 'mqemitter', ...options } = given
     super(options)
     this.#separator = options.separator || '/'
     this.#report = reporter(group)
     this.persistence = new Persistence(group, name, this.#report)
     const open = (joined: Group): Channel => {
-      warnOfForeignGroup(joined)
+      refuseForeignGroup(joined)
       const channel = joined.channel(name)
       channel.isOfAdapter = true
       return channel

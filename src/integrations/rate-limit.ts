@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'
 import { type Group, type Replica, TuttiError } from 'tutti'
 import { isLost, optionError } from '../base/errors.js'
-import { warnOfForeignGroup } from '../base/foreign-group.js'
+import { refuseForeignGroup } from '../base/foreign-group.js'
 import { asMs } from '../base/input/quantities.js'
 import { RATE_LIMIT_PREFIX } from '../services/machines/adapters.js'
 import {
@@ -53,6 +53,7 @@ export class TuttiStore {
   /** @param name  the name of the limit. Each limit of an application needs its own store and name */
   constructor(group: Group | Promise<Group>, name = 'default') {
     if (typeof name === 'object') throw optionError('TuttiStore has no options: pass the name of the limit as a string')
+    refuseForeignGroup(group)
     this.prefix = name
     this.#report = reporter(group)
     this.#opening = this.#open(group)
@@ -108,8 +109,8 @@ export class TuttiStore {
 
   async #open(group: Group | Promise<Group>): Promise<Replica<LimitWindows, LimitChange>> {
     const joined = await group
-    warnOfForeignGroup(joined)
     try {
+      refuseForeignGroup(joined)
       this.#common = await joined.replicate(RATE_LIMIT_PREFIX + this.prefix, windowsMachine(this.#rules))
     } catch (error) {
       if (!hasCode(error, 'ERR_TUTTI_LEFT')) this.#refusal = error

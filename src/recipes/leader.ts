@@ -1,6 +1,6 @@
 import type { Group } from 'tutti'
 import { abortable, checkSignal, onAbort } from '../base/async.js'
-import { warnOfForeignGroup } from '../base/foreign-group.js'
+import { refuseForeignGroup } from '../base/foreign-group.js'
 import { rejectUnknownOptions } from '../base/unknown-options.js'
 import { checkFlag, checkFunction, checkKey } from './arguments.js'
 import { campaign } from './lock/candidacy.js'
@@ -39,7 +39,7 @@ export async function leader(
     if (!signal?.aborted) throw error
   })
   if (group === undefined) return
-  warnOfForeignGroup(group)
+  refuseForeignGroup(group)
   warnOfBothSides(group, 'leader', primaryOnly)
   const subject = `the work of the leader ${String(name)}`
   const remedy =

@@ -1,5 +1,6 @@
 import { type Group, TuttiError } from 'tutti'
 import { abortable, checkSignal, throwIfAborted } from '../base/async.js'
+import { refuseForeignGroup } from '../base/foreign-group.js'
 import { rejectUnknownOptions } from '../base/unknown-options.js'
 import { RUN_ONCE_MACHINE, RUN_ONCE_STATE } from '../services/machines/run-once.js'
 import { checkFlag, checkKey } from './arguments.js'
@@ -93,6 +94,7 @@ export function runCoordinator(group: Group | Promise<Group>, options: Partition
   rejectUnknownOptions('runCoordinator', options, COORDINATOR_OPTIONS)
   const { primaryOnly } = options
   checkFlag('primaryOnly', primaryOnly)
+  refuseForeignGroup(group)
   // From now on this member remembers the keys of the others. If this fails, so does `shouldRun`.
   claimsOf(group).then(
     async () => warnOfBothSides(await group, 'runCoordinator', primaryOnly),

@@ -1,13 +1,13 @@
 import type { Group } from 'tutti'
 import { isLost, stateError } from '../base/errors.js'
-import { warnOfForeignGroup } from '../base/foreign-group.js'
+import { refuseForeignGroup } from '../base/foreign-group.js'
 
 /** Opens a replicated state once for each group, because all callers in a process share their member's copy. */
 export function oncePerGroup<T>(open: (group: Group) => Promise<T>): (group: Group | Promise<Group>) => Promise<T> {
   const all = new WeakMap<Group, Promise<T>>()
   return async joining => {
     const group = await joining
-    warnOfForeignGroup(group)
+    refuseForeignGroup(group)
     const opened = all.getOrInsertComputed(group, () => open(group))
     opened.catch(() => all.delete(group))
     return opened

@@ -3,7 +3,7 @@ import { type Group, TuttiError } from 'tutti'
 import { abortable, checkSignal } from '../base/async.js'
 import { AsyncScope } from '../base/async-scope.js'
 import { notConstructible, optionError } from '../base/errors.js'
-import { warnOfForeignGroup } from '../base/foreign-group.js'
+import { refuseForeignGroup } from '../base/foreign-group.js'
 import { rejectMisspeltOptions, rejectUnknownOptions } from '../base/unknown-options.js'
 import { type Outcome, PROTOCOLS } from '../protocol/commit/decision.js'
 import { describe, type PendingTransaction } from '../protocol/commit/entry.js'
@@ -61,7 +61,7 @@ export async function transactions<Part = unknown>(
   }
   const member = await abortable(group, signal)
   if (member?.internals?.commitService === undefined) throw wrong('transactions need a group from join()', member)
-  warnOfForeignGroup(member)
+  refuseForeignGroup(member)
   const scope = JSON.stringify([member.name, name, member.self.name])
   const settings = { name, scope, participant: participant ? scoped(participant) : undefined, protocol, prepareMsMax }
   return new Transactions(await member.internals.commitService.open(settings, signal))

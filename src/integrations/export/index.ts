@@ -2,7 +2,7 @@ import { EventEmitter, once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Channel, type Group, type Message, type Replica, TuttiError } from 'tutti'
 import { onAbort } from '../../base/async.js'
-import { warnOfForeignGroup } from '../../base/foreign-group.js'
+import { refuseForeignGroup } from '../../base/foreign-group.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
 import { APPROXIMATE, EXPORT_PREFIX, FOLLOWS } from '../../services/machines/contract.js'
@@ -129,7 +129,7 @@ export class Export extends EventEmitter<ExportEvents> {
 
   async #open(source: Group | Channel): Promise<void> {
     const group = 'group' in source ? source.group : source
-    warnOfForeignGroup(group)
+    refuseForeignGroup(group)
     const receive = (message: Message<'message'>) => this.#onMessage(message)
     const lead = () => {
       this.#isPositioned = false

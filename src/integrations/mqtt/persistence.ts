@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream'
 import { type Group, type Replica, TuttiError } from 'tutti'
+import { refuseForeignGroup } from '../../base/foreign-group.js'
 import { PatternTree } from '../../base/pattern-tree.js'
 import { MQTT_PREFIX } from '../../services/machines/adapters.js'
 import {
@@ -75,6 +76,7 @@ export class Persistence {
     // A fixed id outlives the process. With the numbers of its predecessor, new messages would count as duplicates.
     if (broker.opts?.id) broker.counter = Date.now() * MESSAGES_PER_MS
     this.#group = await this.#joining
+    refuseForeignGroup(this.#group)
     this.#replica = await this.#group.replicate<BrokerState, BrokerChange>(MQTT_PREFIX + this.#name, BROKER_MACHINE)
     this.#state = this.#replica.state
     this.#changes = new ChangeQueue(this.#group, this.#replica)

@@ -1,6 +1,6 @@
 import { type Group, TuttiError } from 'tutti'
 import { checkSignal } from '../../base/async.js'
-import { warnOfForeignGroup } from '../../base/foreign-group.js'
+import { refuseForeignGroup } from '../../base/foreign-group.js'
 import { healthText } from '../../base/health.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import { LivePage } from './live-page.js'
@@ -31,7 +31,7 @@ export { type Surveyed, watch } from './watch.js'
 export function observe(group: Group | Promise<Group>): Listener {
   let responses = unavailable('this member has not joined the group yet')
   const begin = (member: Group) => {
-    warnOfForeignGroup(member)
+    refuseForeignGroup(member)
     watchBlocks(member)
     const page = new LivePage(member)
     responses = { ...page.responses, ...responsesOf(member) }
@@ -41,7 +41,7 @@ export function observe(group: Group | Promise<Group>): Listener {
     })
   }
   if ('then' in group) {
-    group.then(begin, (error: Error) => {
+    group.then(begin).catch((error: Error) => {
       responses = unavailable(`this member could not join the group: ${error.message}`)
     })
   } else begin(group)
@@ -67,6 +67,7 @@ export function observePage(group: Surveyed, options?: PageOptions): Listener {
   if (typeof continuous !== 'boolean')
     throw new TuttiError('ERR_TUTTI_OPTION', `continuous must be true or false, not a ${typeof continuous}`)
   checkSignal(signal)
+  refuseForeignGroup(group)
   const page = new LivePage(group)
   if (continuous) page.surveyUntil(signal)
   const { responses } = page

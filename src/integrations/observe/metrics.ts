@@ -1,5 +1,5 @@
 import type { DiskFault, Group, MemberReport, RequestStats, Sending, SendLimit, Stats, UnreadStats } from 'tutti'
-import { warnOfForeignGroup } from '../../base/foreign-group.js'
+import { refuseForeignGroup } from '../../base/foreign-group.js'
 import { warnOfFailure } from '../reporter.js'
 
 /** What one scrape reads from a member. Both parts can be costly, because they list every reader that is behind. */
@@ -387,10 +387,10 @@ function withoutHistogram(metric: Metric): Metric[] {
 
 function whenJoined(group: Group | Promise<Group>, add: (group: Group) => void): void {
   const begin = (member: Group) => {
-    warnOfForeignGroup(member)
+    refuseForeignGroup(member)
     watchBlocks(member)
     add(member)
   }
-  if ('then' in group) group.then(begin, error => warnOfFailure(undefined, 'no metrics of a group', error))
+  if ('then' in group) group.then(begin).catch(error => warnOfFailure(undefined, 'no metrics of a group', error))
   else begin(group)
 }

@@ -1,4 +1,5 @@
 import type { MemberReport } from 'tutti'
+import { refuseForeignGroup } from '../../base/foreign-group.js'
 import { type Overview, ReportCollector } from './overview.js'
 
 /** A `Group`, or an `Observer`, which is not a member. */
@@ -22,6 +23,7 @@ const ANSWER_MS = 200
  * @returns a function that stops the surveys
  */
 export function watch(group: Surveyed, listener: (overview: Overview) => void): () => void {
+  refuseForeignGroup(group)
   return watchInto(new ReportCollector(group.name), group, listener)
 }
 

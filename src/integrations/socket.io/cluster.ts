@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks'
 import { type Channel, type Group, type Replica, type ReplicaOptions, TuttiError } from 'tutti'
 import { isLost } from '../../base/errors.js'
-import { warnOfForeignGroup } from '../../base/foreign-group.js'
+import { refuseForeignGroup } from '../../base/foreign-group.js'
 import { SOCKET_IO_PREFIX } from '../../services/machines/adapters.js'
 import {
   type ClusterCommand,
@@ -249,7 +249,7 @@ export class ServerCluster {
   async #open(joining: Promise<Group>): Promise<Replica<CommandHistory, EncodedCommand>> {
     const { name, keepMs } = this.#options
     const group = await joining
-    warnOfForeignGroup(group)
+    refuseForeignGroup(group)
     this.#group = group
     if (this.#options.whenBlocked === 'local') this.#unwatchOutages = watchOutages(group, this.#isolate)
     group.on('left', this.#isolate)

@@ -1,5 +1,6 @@
 import type { Adapter } from 'socket.io-adapter'
 import { type Group, TuttiError } from 'tutti'
+import { refuseForeignGroup } from '../../base/foreign-group.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import { TuttiAdapter } from './adapter.js'
 import { ServerCluster } from './cluster.js'
@@ -44,6 +45,7 @@ const heartbeatMsOf = ({ maxDisconnectionDuration }: Recovery): number =>
  */
 export function createAdapter(group: Group | Promise<Group>, options: AdapterOptions = {}): (nsp: object) => Adapter {
   rejectUnknownOptions('createAdapter', options, OPTIONS)
+  refuseForeignGroup(group)
   const { name = 'main', order = 'total', whenBlocked = 'wait' } = options
   if (order !== 'total' && order !== 'fifo')
     throw new TuttiError('ERR_TUTTI_OPTION', `order is 'total' or 'fifo', not ${order}`)

@@ -1,14 +1,20 @@
+import { once } from 'node:events'
 import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { createRequire } from 'node:module'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { promisify } from 'node:util'
 import { Registry } from 'prom-client'
 import { Server } from 'socket.io'
+import type { Group } from 'tutti'
 import { afterAll, expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
 import { FORMS } from '../../contract/forms.js'
 import { Site } from '../../contract/site.js'
-import { warningsOf } from '../../warnings/warnings.js'
+import { allowWarnings, warningsOf } from '../../warnings/warnings.js'
 
 const root = join(import.meta.dirname, '../../..')
 const folder = mkdtempSync(join(tmpdir(), 'tutti-copy-'))
@@ -23,19 +29,40 @@ const idle = () => {}
 /** By entry point: each way to pass a group. */
 const USES = {
   map: [({ ReplicatedMap }, group) => ReplicatedMap.open(group, 'm')],
-  bus: [({ TopicBus }, group) => new TopicBus(group)],
-  'rate-limit': [({ TuttiStore }, group) => new TuttiStore(group).init({ windowMs: 1_000 })],
-  mqemitter: [({ MQEmitterTutti }, group) => new MQEmitterTutti(group)],
-  export: [({ exportTo }, group) => exportTo(group, { name: 's', last: async () => undefined, append: idle })],
+  bus: [({ TopicBus }, group) => new TopicBus(group).publish('t', 1)],
+  'rate-limit': [
+    async ({ TuttiStore }, group) => {
+      const store = new TuttiStore(group)
+      store.init({ windowMs: 1_000 })
+      await nextTurn()
+      store.increment('ann')
+    },
+  ],
+  mqemitter: [
+    ({ MQEmitterTutti }, group) => new MQEmitterTutti(group).persistence.setup({}),
+    ({ MQEmitterTutti }, group) => {
+      const emitter = new MQEmitterTutti(group)
+      return promisify(emitter.emit).call(emitter, { topic: 't' })
+    },
+  ],
+  export: [
+    ({ exportTo }, group) =>
+      exportTo(group, { name: 's', last: async () => undefined, append: idle }).on('error', idle).ready,
+  ],
   'socket.io': [({ createAdapter }, group) => new Server({ adapter: createAdapter(group) })],
   observe: [
     ({ observe }, group) => observe(group),
+    ({ observePage }, group) => observePage(group),
+    ({ watch }, group) => watch(group, idle),
     ({ registerPrometheus }, group) => registerPrometheus(new Registry(), group),
   ],
-  leader: [({ leader }, group) => void leader(group, 'l', idle)],
+  leader: [({ leader }, group) => leader(group, 'l', idle)],
   lock: [({ lock }, group) => lock(group, 'l', idle)],
-  'run-once': [({ runOnce }, group) => runOnce(group, 'k'), ({ runCoordinator }, group) => runCoordinator(group)],
-  shards: [({ shards }, group) => void shards(group, 's', 1, idle)],
+  'run-once': [
+    ({ runOnce }, group) => runOnce(group, 'k'),
+    ({ runCoordinator }, group) => runCoordinator(group).shouldRun('k', 1_000),
+  ],
+  shards: [({ shards }, group) => shards(group, 's', 1, idle)],
   transactions: [({ transactions }, group) => transactions(group, 't')],
 }
 
@@ -45,31 +72,43 @@ test('the table has every entry point that takes a group', () => {
   expect(Object.keys(USES).map(entry => `./${entry}`)).toEqual(entries)
 })
 
-test.each(Object.entries(USES).flatMap(([entry, uses]) => uses.map(use => [entry, use])))(
-  'tutti/%s warns once of a group that another copy has joined',
-  async (entry, use) => {
-    const site = new Site(FORMS.servers, 1)
-    const [a] = await site.open()
-    await site.until(Promise.resolve(use(secondCopy(entry), Promise.resolve(a))))
-    await site.run(100)
-    expect(await warningsOf('TUTTI_TWO_COPIES')).toEqual([expect.stringContaining("serverExternalPackages: ['tutti']")])
-    await site.until(secondCopy('map').ReplicatedMap.open(a, 'another'))
-    expect(await warningsOf('TUTTI_TWO_COPIES')).toHaveLength(1)
+const CASES = Object.entries(USES).flatMap(([entry, uses]) => uses.map(use => [entry, use]))
+const REFUSAL = { code: 'ERR_TUTTI_OPTION', message: expect.stringContaining("serverExternalPackages: ['tutti']") }
+
+async function expectRefusal(entry: string, use, passed: (group: Group) => unknown): Promise<void> {
+  if (entry === 'export') allowWarnings('TUTTI_EXPORT_FAILED')
+  const site = new Site(FORMS.servers, 1)
+  const [a] = await site.open()
+  await expect(site.until(Promise.try(use, secondCopy(entry), passed(a)))).rejects.toMatchObject(REFUSAL)
+}
+
+test.each(CASES)('tutti/%s refuses a group that another copy has joined', (entry, use) =>
+  expectRefusal(entry, use, group => group),
+)
+
+test.each(CASES.filter(([entry]) => !['observe', 'socket.io'].includes(entry)))(
+  'tutti/%s refuses the promise of such a group',
+  (entry, use) => {
+    // An adapter also reports that it cannot open.
+    allowWarnings('ERR_TUTTI_OPTION')
+    return expectRefusal(entry, use, group => Promise.resolve(group))
   },
 )
 
-test.each(['servers', 'logs', 'serve', 'byzantine'])('the map of another copy works (%s)', async form => {
-  const site = new Site(FORMS[form], 1)
-  await site.open()
-  const [atA, atB] = await site.each(group => secondCopy('map').ReplicatedMap.open(group, 'sessions'))
-  const session = { user: 'ann', draft: 'x'.repeat(5_000) }
-  const watcher = atB.watch()
-  await site.until(atA.set('ann', session))
-  expect((await site.until(watcher.next())).value.value).toEqual(session)
-  expect(await site.until(atA.update('ann', ({ draft }) => draft.length))).toBe(5_000)
-  await site.until(atA.set('ann', session))
-  if (form !== 'byzantine') await site.until(atA.set('bob', 1, { ttl: 1_000 }))
-  await site.run(3_000)
-  expect([[...atA], [...atB]]).toEqual([[['ann', session]], [['ann', session]]])
-  await warningsOf('TUTTI_TWO_COPIES')
+test('tutti/socket.io reports the promise of such a group', async () => {
+  const [a] = await new Site(FORMS.servers, 1).open()
+  new Server({ adapter: secondCopy('socket.io').createAdapter(Promise.resolve(a)) })
+  await nextTurn()
+  expect(await warningsOf('ERR_TUTTI_OPTION')).toEqual([REFUSAL.message])
+})
+
+test('tutti/observe reports the promise of such a group', async () => {
+  const [a] = await new Site(FORMS.servers, 1).open()
+  const { observe, registerPrometheus } = secondCopy('observe')
+  registerPrometheus(new Registry(), Promise.resolve(a))
+  await using server = createServer(observe(Promise.resolve(a))).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const response = await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}/healthz`)
+  expect([response.status, await response.text()]).toEqual([503, REFUSAL.message])
+  expect(await warningsOf('ERR_TUTTI_OPTION')).toEqual([REFUSAL.message])
 })
