@@ -2,7 +2,7 @@
 
 import type { Command, Option } from 'commander'
 import { readAddress } from '../base/input/addresses.js'
-import { readPath, tildeProblemOf } from '../base/input/paths.js'
+import { readPath } from '../base/input/paths.js'
 import { asBytes, asMs, asNumber } from '../base/input/quantities.js'
 import { defaultLogDir, hasLogFiles } from './log-dirs.js'
 
@@ -65,18 +65,13 @@ function readOption(command: Command, option: Option, text: string): string {
   if (text === '--help' || command.options.some(({ long, short }) => [long, short].includes(next)))
     command.error(`error: ${flag} needs a value, but ${next} follows it`)
   const placeholder = placeholderOf(option)
-  if (PATHS.includes(placeholder)) return pathOf(command, flag, text)
+  if (PATHS.includes(placeholder)) return readPath(flag, text)
   return placeholder === 'address' ? readAddress(flag, text) : text
 }
 
 function readArgument(command: Command, name: string, text: string): string {
   if (name === 'names') refuse(command, 'the name', text, problemOfName(text))
-  return PATHS.includes(name) ? pathOf(command, 'the path', text) : text
-}
-
-function pathOf(command: Command, subject: string, text: string): string {
-  refuse(command, subject, text, tildeProblemOf(text))
-  return readPath(subject, text)
+  return PATHS.includes(name) ? readPath('the path', text) : text
 }
 
 function refuse(command: Command, subject: string, text: string, problem: string | undefined): void {

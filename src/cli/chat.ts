@@ -20,7 +20,7 @@ import { watchForStall } from '../integrations/stall.js'
 import { ChatAbsences, type MissedLines } from './chat-absences.js'
 import { ChatPrompt } from './chat-prompt.js'
 import { type ClientFlags, clientOption, joinOptionsWithClient } from './client-option.js'
-import { addMemberOptions, faultsOption, openByDefault } from './member-options.js'
+import { addMemberOptions, faultsOption, openByDefault, partitionOption, partitionOptionsOf } from './member-options.js'
 import { endProcess, onOutputError } from './output.js'
 import { sendStallMsOf } from './send-stall.js'
 import { NAME_STYLES, printable, type Style, styler } from './terminal.js'
@@ -86,8 +86,8 @@ ${HELP.map(line => `  ${line}`).join('\n')}`,
     )
   addMemberOptions(command)
     .addOption(clientOption())
-    .option('--order <order>', 'order of the lines that this member sends: fifo (the default), causal or total')
-    .option('--partition <choice>', 'which sides of a partition continue: majority (the default) or continue')
+    .option('--order <order>', 'order of the lines that this member sends: fifo (the usual default), causal or total')
+    .addOption(partitionOption('majority'))
     .addOption(faultsOption())
   return command.action(async (groupName: string, flags: ChatFlags) => {
     const { order, partition, faults } = flags
@@ -112,7 +112,7 @@ ${HELP.map(line => `  ${line}`).join('\n')}`,
       group = await join(groupName, {
         ...openByDefault(joinOptionsWithClient(flags)),
         order,
-        partition,
+        ...partitionOptionsOf(partition, 'majority'),
         faults,
         signal: stop.signal,
         waiting: report,
@@ -179,9 +179,9 @@ class Chat {
   /** In total order, the user's own lines appear at their place in that order, so that all screens match. */
   readonly #showsOwnLines: boolean
 
-  constructor(group: Group, output: PassThrough, stop: AbortController, { order, partition, client }: ChatFlags) {
+  constructor(group: Group, output: PassThrough, stop: AbortController, { order, client }: ChatFlags) {
     this.#absences = new ChatAbsences(group)
-    const advice = partition === 'continue' ? REFORM : `${REFORM} ${CONTINUE}`
+    const advice = group.internals.continuesApart ? REFORM : `${REFORM} ${CONTINUE}`
     this.#withoutQuorum = client ? AWAIT_SERVERS : advice
     this.#showsOwnLines = !IS_TERMINAL || order === 'total'
     this.#group = group

@@ -3,6 +3,7 @@ import type { JoinOptions, ObserverOptions, Plaintext } from 'tutti'
 import { namesHosts } from '../base/input/peers.js'
 import { asNumber } from '../base/input/quantities.js'
 import { entriesIn } from '../base/input/text.js'
+import { FOUNDING_PARTITION } from '../runtime/join-options.js'
 import { bytesPerSecond } from './rates.js'
 import { readSecrets } from './secrets.js'
 
@@ -77,6 +78,21 @@ export function joinOptionsOf(flags: MemberFlags): JoinOptions {
   const { name, servers, confirm, quorumMin, votersMax, bytesPerSecondMax } = flags
   return { name, servers, confirm, quorumMin, votersMax, bytesPerSecondMax, ...networkOptionsOf(flags) }
 }
+
+type Partition = NonNullable<JoinOptions['partition']>
+
+/** @param founding  as for `partitionOptionsOf` */
+export const partitionOption = (founding: Partition): Option =>
+  new Option(
+    '--partition <choice>',
+    `which sides of a partition continue: majority, or all with continue (default: the group's value, or ${founding} in a new group)`,
+  )
+
+/** A command without `--partition` takes the value of its group. @param founding  for a group that it creates */
+export const partitionOptionsOf = (partition: Partition | undefined, founding: Partition): JoinOptions => ({
+  partition,
+  [FOUNDING_PARTITION]: founding,
+})
 
 /** Converts the options for `openObserver`. */
 export function networkOptionsOf(flags: NetworkFlags): ObserverOptions {

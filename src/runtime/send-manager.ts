@@ -7,6 +7,7 @@ import { mayConfirm } from '../wire/minority.js'
 import { isSafeClass, orderOfClass } from '../wire/order.js'
 import { type AgreedView, lacksSeats } from '../wire/view-codec.js'
 import type { MemberContext } from './context.js'
+import { DefaultOrder } from './default-order.js'
 import { InFlight, type Lost, unconfirmed, type ViewOutcome } from './in-flight.js'
 import { tooLarge } from './send-options.js'
 import { notMember, type PendingSend, SendQueue, type Sent } from './send-queue.js'
@@ -35,6 +36,9 @@ export class SendManager {
   /** By destination: TO_GROUP, or a member's incarnation. */
   readonly #queues = new Map<string, SendQueue>()
   readonly #inFlight = new Map<string, InFlight>()
+  readonly #defaultOrder = new DefaultOrder()
+  readonly #classNow = (messageClass: number): number =>
+    this.#defaultOrder.resolve(messageClass, this.#context.engine.view)
   /** Classes of messages whose loss does not matter to the application. */
   readonly unreported = new Set<number>()
   /** An offer was refused, and the application waits for 'drain'. */
@@ -82,7 +86,7 @@ export class SendManager {
       this.isOfferRefused = this.#isOfferHeld = true
       return false
     }
-    const result = this.#context.driver.submit(data, null, messageClass, APPLICATION, check)
+    const result = this.#context.driver.submit(data, null, this.#classNow(messageClass), APPLICATION, check)
     if (result === PENDING) this.toGroup.onPartialOffer()
     if (result === REFUSED) this.isOfferRefused = true
     else this.hasUnconfirmed = true
@@ -259,7 +263,7 @@ export class SendManager {
       waiting.resolve(sent)
       return sent
     }
-    return new SendQueue(submit, sent, this.#context.options.waitingSendsMax)
+    return new SendQueue(submit, sent, this.#context.options.waitingSendsMax, this.#classNow)
   }
 
   /**

@@ -3,6 +3,7 @@ import { optionError, TuttiError } from '../base/errors.js'
 import type { Member, Order, View } from '../base/types.js'
 import { ORDERS, orderOfClass, SAFE_CLASS } from '../wire/order.js'
 import { crashTolerantOnly } from './byzantine-options.js'
+import { UNSTATED_ORDER } from './default-order.js'
 import { checkFlag, checkOrder, checkSendOptions } from './options.js'
 
 export interface TellOptions {
@@ -11,7 +12,7 @@ export interface TellOptions {
 }
 
 export interface SendOptions extends TellOptions {
-  /** Default: the order of the group. Messages of different orders can overtake each other. */
+  /** Default: as for the option `order` of `join`. Messages of different orders can overtake each other. */
   order?: Order | undefined
   /**
    * Delivers the message only when every member of the view (with `confirm: 'majority'`, a majority of the servers)
@@ -27,11 +28,12 @@ export interface SendOptions extends TellOptions {
 }
 
 /** The message class: order and safety as one number, for the hot path. */
-export const classOf = (order: Order, safe: boolean): number => ORDERS.indexOf(order) + (safe ? SAFE_CLASS : 0)
+export const classOf = (order: Order | undefined, safe: boolean): number =>
+  (order === undefined ? UNSTATED_ORDER : ORDERS.indexOf(order)) + (safe ? SAFE_CLASS : 0)
 
 /** @throws TuttiError if an argument is invalid */
 const checkedClassOf = (order: unknown, safe: unknown): number =>
-  classOf(checkOrder('order', order), checkFlag('safe', safe))
+  classOf(order === undefined ? undefined : checkOrder('order', order), checkFlag('safe', safe))
 
 /**
  * The class of a message with these options.
@@ -40,7 +42,7 @@ const checkedClassOf = (order: unknown, safe: unknown): number =>
  */
 export function classWith(
   options: SendOptions | undefined,
-  defaults: { readonly order: Order; readonly safe: boolean; readonly byzantine?: object | undefined },
+  defaults: { readonly order: Order | undefined; readonly safe: boolean; readonly byzantine?: object | undefined },
   defaultClass: number,
 ): number {
   if (options === undefined) return defaultClass
@@ -49,7 +51,7 @@ export function classWith(
   const { order = defaults.order, safe = defaults.safe } = options
   const messageClass = checkedClassOf(order, safe)
   if (defaults.byzantine === undefined) return messageClass
-  if (order !== 'total') throw crashTolerantOnly(`order: '${order}'`)
+  if (order === 'fifo' || order === 'causal') throw crashTolerantOnly(`order: '${order}'`)
   return defaultClass
 }
 

@@ -23,6 +23,7 @@ export interface PendingSend {
 }
 
 interface Queued extends PendingSend {
+  class: number
   readonly check: number
   /** Removes the listener from the signal. */
   readonly detach: () => void
@@ -51,9 +52,17 @@ export class SendQueue {
   readonly #submit: Submit
   /** Called when the engine has packed all of a message; with `progress` if its last fragment had to wait. */
   readonly #onSent: (waiting: PendingSend, progress?: SendProgress) => Sent
+  /** Returns the class with which a message would be sent now; see `DefaultOrder`. */
+  readonly #classNow: (messageClass: number) => number
 
   /** @param waitingMax  number of bounded sends that can wait */
-  constructor(submit: Submit, sent: (waiting: PendingSend, progress?: SendProgress) => Sent, waitingMax: number) {
+  constructor(
+    submit: Submit,
+    sent: (waiting: PendingSend, progress?: SendProgress) => Sent,
+    waitingMax: number,
+    classNow: (messageClass: number) => number,
+  ) {
+    this.#classNow = classNow
     this.#submit = submit
     this.#onSent = sent
     this.#waitingMax = waitingMax
@@ -98,13 +107,14 @@ export class SendQueue {
     // Usually the window is open and no other send waits. A second promise would then cost as much as the message
     // itself.
     if (!isSafeClass(messageClass) && this.length === 0 && this.#partial.length === 0) {
-      const result = this.#submit(data, messageClass, traffic.lane, check)
+      const sentClass = this.#classNow(messageClass)
+      const result = this.#submit(data, sentClass, traffic.lane, check)
       if (result instanceof TuttiError) throw result
       if (result === 'taken')
-        return this.#onSent({ data, class: messageClass, traffic, resolve: NOTHING, reject: NOTHING })
+        return this.#onSent({ data, class: sentClass, traffic, resolve: NOTHING, reject: NOTHING })
       if (result === 'pending') {
         return new Promise((resolve, reject) => {
-          this.#partial.push({ data, class: messageClass, check, traffic, resolve, reject, detach: NOTHING })
+          this.#partial.push({ data, class: sentClass, check, traffic, resolve, reject, detach: NOTHING })
         })
       }
     }
@@ -146,8 +156,10 @@ export class SendQueue {
     while (this.length > 0 && !this.#partial.some(owner => owner !== null)) {
       const line = this.#control.size > 0 ? this.#control : this.#inOrder
       const waiting = line.first!
-      const result = this.#submit(waiting.data, waiting.class, waiting.traffic.lane, waiting.check)
+      const sentClass = this.#classNow(waiting.class)
+      const result = this.#submit(waiting.data, sentClass, waiting.traffic.lane, waiting.check)
       if (result === 'refused') break
+      waiting.class = sentClass
       this.#onDequeued(waiting)
       line.shift()
       if (result === 'taken') this.#onSent(waiting)

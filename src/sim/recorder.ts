@@ -25,6 +25,8 @@ export class Recorder {
   readonly #write: (line: TraceLine) => void
   readonly #clock: { readonly nowMs: number }
   readonly #defaults: SendDefaults
+  /** The default order then depends on the view, so the checkers take it from the deliveries. */
+  readonly #mayHaveState: () => boolean
   #sends = 0
   #events = 0
   readonly #ids = new WeakMap<Sent, string>()
@@ -41,11 +43,13 @@ export class Recorder {
     write: (line: TraceLine) => void,
     clock: { readonly nowMs: number },
     defaults: SendDefaults = {},
+    mayHaveState = (): boolean => false,
   ) {
     this.#process = process
     this.#write = write
     this.#clock = clock
     this.#defaults = defaults
+    this.#mayHaveState = mayHaveState
   }
 
   /** @param servers  see the event `ready` */
@@ -143,8 +147,9 @@ export class Recorder {
   }
 
   #send(data: Uint8Array | string, options: SendOptions | undefined): Body<TraceCommand> {
-    const { order = this.#defaults.order ?? 'fifo', safe = this.#defaults.safe ?? false } = options ?? {}
-    return { op: 'send', data: payloadOf(data), order, ...(safe && { safe }) }
+    const usual = this.#mayHaveState() ? undefined : 'fifo'
+    const { order = this.#defaults.order ?? usual, safe = this.#defaults.safe ?? false } = options ?? {}
+    return { op: 'send', data: payloadOf(data), ...(order && { order }), ...(safe && { safe }) }
   }
 
   #recordEvents(group: Group): void {

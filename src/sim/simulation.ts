@@ -132,6 +132,8 @@ export class Simulation {
   readonly #random: SeededRandom
   readonly #lives: Life[] = []
   readonly #recorders = new WeakMap<Group, Recorder>()
+  /** The names of the groups in which a member has had the option `state`. */
+  readonly #groupsWithState = new Set<string>()
   readonly #lifeOf = new Map<SimNetworkPort, Life>()
   readonly #voters: Voters = new Map()
   readonly #disks: Disks
@@ -286,7 +288,9 @@ export class Simulation {
     const id = `${name}#${1 + this.#lives.filter(life => life.name === name).length}`
     const sender = { process: id, protocol: signatures ? 'byzantine' : 'group' } as const
     const port = this.#network.open(process, addressOf(group), sender)
-    const recorder = new Recorder(id, line => this.#record(line), this.#world, options)
+    if (options.state !== undefined) this.#groupsWithState.add(group)
+    const hasState = (): boolean => this.#groupsWithState.has(group)
+    const recorder = new Recorder(id, line => this.#record(line), this.#world, options, hasState)
     const audit = signatures && this.auditor.add(id, options.name, group, options.log !== undefined)
     const copies = new Map<string, OpenedCopy>()
     const life: Life = {

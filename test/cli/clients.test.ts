@@ -55,6 +55,25 @@ describe('a command that starts before the servers lets them in', () => {
   })
 })
 
+describe('a command without --partition takes the value of its group', () => {
+  test('tutti receive beside tutti serve', async () => {
+    const servers = new Servers()
+    await servers.start()
+    const receiver = servers.run('receive', 'incoming', '--failure-timeout-ms', '3000')
+    await receiver.shows('waits for files')
+    expect(receiver.output).not.toContain('partition')
+  })
+
+  test('tutti chat and tutti pipe beside tutti receive, which refuses the other value', async () => {
+    const servers = new Servers()
+    await servers.run('receive', 'incoming').shows('waits for files')
+    const refused = servers.run('pipe', '--partition', 'majority', '--servers', '3')
+    expect([await refused.ended, refused.output]).toEqual([2, expect.stringContaining('--partition continue')])
+    await servers.run('chat').shows('here: ')
+    await servers.run('pipe').shows('"event":"view"')
+  })
+})
+
 test('tutti draw --client opens the whiteboard of a running group', async () => {
   const servers = new Servers()
   const boards = [['--client'], []].map(flags => servers.run('draw', '--http-port', '0', ...flags))

@@ -10,6 +10,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { freePort } from '../ports.js'
 import { expectShown } from '../repo/docs/outputs.js'
 import { ownGroup, runTutti } from './pipe-process.js'
+import { runHere } from './run-here.js'
 
 const MAIN = fileURLToPath(new URL('../../dist/src/cli/main.js', import.meta.url))
 const ID = '1234567890123456789'
@@ -109,12 +110,16 @@ test('topics, transactions and the meta of a stream keep a 64-bit integer', asyn
   expect(await meta).toEqual({ id: { $integer: BigInt(ID) } })
 })
 
-test('a command with an unknown field is refused, and a rounded --meta is reported on standard error', async () => {
+test('a command with an unknown field is refused', async () => {
   const input = '{"op":"send","data":"hello","id":"1","saef":true}\n{"op":"send","data":"hello","id":"2"}\n'
-  const { code, stdout, stderr } = await runTutti(['pipe', ...ownGroup(), '--meta', `{"id":${ID}}`], { input })
+  const { code, stdout } = await runTutti(['pipe', ...ownGroup()], { input })
   expect([code, stdout.match(/"event":"sent"/g)?.length]).toEqual([0, 1])
   expect(stdout.match(/unknown field saef \(did you mean safe\?\)/g)).toHaveLength(1)
-  expect(stderr).toContain('--meta has an integer beyond 2^53')
+})
+
+test('--meta with an integer that would be rounded is refused', async () => {
+  const { code, stderr } = await runHere('pipe', ...ownGroup(), '--meta', `{"id":${ID}}`)
+  expect([code, stderr]).toEqual([2, expect.stringContaining('beyond 2^53, which would be rounded')])
 })
 
 test('the example of the manual prints what the manual shows', async () => {

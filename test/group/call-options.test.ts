@@ -10,6 +10,7 @@ import { leader } from 'tutti/leader'
 import { lock } from 'tutti/lock'
 import { openFileLog } from 'tutti/log'
 import { ReplicatedMap } from 'tutti/map'
+import { MQEmitterTutti } from 'tutti/mqemitter'
 import { observePage } from 'tutti/observe'
 import { TuttiStore } from 'tutti/rate-limit'
 import { runCoordinator, runOnce } from 'tutti/run-once'
@@ -74,6 +75,7 @@ const CALLS: Record<string, (options: object) => unknown> = {
   'group.acceptLoss': options => sim.until(group.acceptLoss('none', options).catch(unlessOfOption)),
   'group.dropState': options => sim.until(group.dropState('none', options).catch(unlessOfOption)),
   createAdapter: options => createAdapter(group, options),
+  MQEmitterTutti: options => new MQEmitterTutti(group, options),
   exportTo: async options => {
     const exported = exportTo(group, stream() as never, options)
     await sim.until(exported.ready)
@@ -199,6 +201,15 @@ test('openObserver accepts all options of join, and no others', { tags: 'slow' }
   const options = { interface: '127.0.0.1', port: Number(ownGroup().at(-1)), expect: 2 }
   await (await openObserver('orders', options)).close()
   await expect(openObserver('orders', { ...options, colour: 1 } as never)).rejects.toThrow('unknown option colour')
+})
+
+test('a state machine that is an instance of a class may have fields of its own', async () => {
+  class Counter {
+    step = 2
+    initial = () => 0
+    apply = (count: number) => count + this.step
+  }
+  await sim.until(group.replicate(fresh(), new Counter()))
 })
 
 test('a state and a participant may have fields of their own, but a near miss is rejected', async () => {

@@ -23,7 +23,6 @@ async function warningsOfJoiner(
 }
 
 test.each<[JoinOptions, string]>([
-  [{ partition: 'continue' }, "partition: 'continue' .* 'majority'"],
   [{ slowMember: JSON.parse('{"afterMs":900,"then":"exclude"}') }, "slowMember: .*900.* 'wait'"],
   [{ limits: { messageBytesMax: 9_000 } }, 'limits.messageBytesMax: 9000 .* 16777216'],
 ])('a joiner is told once that %j has no effect', async (options, text) => {
@@ -45,9 +44,8 @@ test('a joiner is told that a higher failureTimeoutMs applies, but not if that i
 })
 
 test("a joiner with the group's value, or without one, gets no warning", async () => {
-  expect(
-    await warningsOfJoiner('shop', { partition: 'continue' }, { partition: 'continue', failureTimeoutMs: 900 }),
-  ).toEqual([])
+  const limits = { messageBytesMax: 9_000 }
+  expect(await warningsOfJoiner('shop', { limits }, { limits, failureTimeoutMs: 900 })).toEqual([])
 })
 
 test.each([

@@ -1,7 +1,6 @@
 import { type Endpoint, type JoinOptions, openGroup, type Ports, TuttiError } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { checkOptions } from '../../src/runtime/options.js'
-import { warningsOf } from '../warnings/warnings.js'
 
 /** Opens a group with ports that it can only close, because a wrong option is found before the ports are used. */
 async function refusal(group: unknown, options: unknown): Promise<TuttiError> {
@@ -123,6 +122,7 @@ test.each<[JoinOptions['peers'], string]>([
   ['["a", "[fd00::1]:1", {"address": "b", "port": "2"}]', 'a 9000, fd00::1 1, b 2'],
   [Buffer.from('\ufeff[\n  "a" # rack 1\n]\n'), 'a 9000'],
   ['192.168.001.007:1 10.0.0.099', '192.168.1.7 1, 10.0.0.99 9000'],
+  ['127.1:1', '127.0.0.1 1'],
 ])('peers may be written as %j', (given, expected) => {
   const { peers } = checkOptions('shop', { peers: given, port: 9000 })
   expect((peers as Endpoint[]).map(({ address, port }) => `${address} ${port}`).join(', ')).toBe(expected)
@@ -136,13 +136,17 @@ test('a function may return the bytes of a file of peers', async () => {
 })
 
 test.each([
-  ['192.168.001.010', '192.168.1.10', 'is read as 192.168.1.10, but other programs read it as octal, 192.168.1.8'],
-  ['0177.0.0.1', '0177.0.0.1', 'octal or hexadecimal form of 127.0.0.1'],
-  ['10.1.7', '10.1.7', 'form of 10.1.0.7'],
-])('the address %s is read as %s, with one warning', async (given, address, warning) => {
-  const checked = checkOptions('shop', { peers: [given, { address: given, port: 1 }], interface: given })
-  expect(checked).toMatchObject({ peers: [{ address }, { address }], interface: address })
-  expect(await warningsOf('TUTTI_AMBIGUOUS_INPUT')).toEqual([expect.stringContaining(warning)])
+  ['192.168.001.010', /may mean 192.168.1.10, .* octal, 192.168.1.8: remove the leading zeros/],
+  ['0177.0.0.1', /form of 127.0.0.1: write/],
+  ['0x7f000001', /form of 127.0.0.1: write/],
+  ['10.1.7', /form of 10.1.0.7: write the address as four decimal numbers/],
+])('the address %s is refused', async (given, problem) => {
+  const uses = [{ peers: [given] }, { peers: [{ address: given, port: 1 }] }, { interface: given }, { address: given }]
+  for (const options of uses)
+    expect(await refusal('shop', options)).toMatchObject({
+      code: 'ERR_TUTTI_OPTION',
+      message: expect.stringMatching(problem),
+    })
 })
 
 test.each<[given: object, clean: JoinOptions]>([

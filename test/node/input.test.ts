@@ -54,12 +54,11 @@ describe('a path', () => {
     expect((await runHere('send', 'shop', '~/keys')).stderr).toContain(`${joinPath(home, 'keys')} is a directory`)
   })
 
-  test('that exists in a folder named ~ stays there, with one warning', { tags: 'slow' }, async () => {
+  test('that exists in a folder named ~ stays there', { tags: 'slow' }, async () => {
     mkdirSync('~/kept', { recursive: true })
     await joinAndLeave({ servers: 1, log: { dir: '~/kept' } })
     expect(await inspectLog('./~/kept')).toMatchObject({ group: 'shop' })
     expect(readdirSync(home)).toEqual([])
-    expect(await warningsOf('TUTTI_AMBIGUOUS_INPUT')).toEqual([expect.stringMatching(/^log\.dir .*write \.\/~\/kept/)])
   })
 
   test.each(['', '/nonexistent'])('that begins with ~/ is refused if the home directory is %j', async path => {
@@ -72,15 +71,22 @@ describe('a path', () => {
   test.each([
     ['~ann/data', 'a ~ that the shell has not expanded'],
     ['$HOME/data', 'a variable that the shell has not expanded'],
+    ['$(STATE)/data', 'a variable that the shell has not expanded'],
+    ['$STATE-data', 'a variable that the shell has not expanded'],
+    ['%APPDATA%/data', 'a variable that the shell has not expanded'],
     ['data\r', 'Windows line ends'],
-  ])('such as %j is used as it is, with a warning', async (path, warning) => {
+  ])('such as %j is refused, unless it exists', async (path, problem) => {
+    const refusal = { code: 'ERR_TUTTI_OPTION', message: expect.stringContaining(problem) }
+    await expect(joinAndLeave({ log: { dir: path } })).rejects.toMatchObject(refusal)
+    await expect(openFileLog({ dir: path, group: 'shop' })).rejects.toMatchObject(refusal)
+    expect(await runHere('key', 'ann', '--dir', path)).toMatchObject({ code: 2, stderr: refusal.message })
+    expect(readdirSync('.')).toEqual([])
+    mkdirSync(path, { recursive: true })
     expect(readPath('log.dir', path)).toBe(path)
-    expect(await warningsOf('TUTTI_AMBIGUOUS_INPUT')).toEqual([expect.stringContaining(warning)])
   })
 
-  test.each(['./~/data', 'a/~/b', 'my data', 'price$'])('such as %j causes no warning', async path => {
+  test.each(['./~/data', './$HOME', 'a/~/b', 'my data', 'price$', '$5', '100%'])('such as %j is accepted', path => {
     expect(readPath('log.dir', path)).toBe(path)
-    expect(await warningsOf('TUTTI_AMBIGUOUS_INPUT')).toEqual([])
   })
 })
 

@@ -11,6 +11,7 @@ test('a send in parts resolves with its own end, though a later offer is in part
       return sent
     },
     10,
+    messageClass => messageClass,
   )
   const sent = queue.send(new Uint8Array(1), FIFO, undefined)
   queue.onPartialOffer()

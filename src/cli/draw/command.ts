@@ -2,7 +2,7 @@ import { hostname } from 'node:os'
 import { Command } from 'commander'
 import { type Group, join, TuttiError } from 'tutti'
 import { type ClientFlags, clientOption, joinOptionsWithClient } from '../client-option.js'
-import { addMemberOptions, faultsOption, openByDefault, wholeNumber } from '../member-options.js'
+import { addMemberOptions, faultsOption, openByDefault, partitionOptionsOf, wholeNumber } from '../member-options.js'
 import { onOutputError } from '../output.js'
 import { printable, styler } from '../terminal.js'
 import { Board, NAME_CHARS_MAX } from './board.js'
@@ -55,10 +55,9 @@ async function draw(groupName: string, flags: DrawFlags): Promise<void> {
   let group: Group
   try {
     // A whiteboard is of use to each side of a network partition, and `Board` merges the drawings later.
-    // Only the member that creates the group can choose that.
-    const partition = flags.client ? undefined : 'continue'
+    const partition = partitionOptionsOf(undefined, 'continue')
     const options = openByDefault(joinOptionsWithClient(flags))
-    group = await join(groupName, { ...options, faults, partition, signal: stop.signal, waiting })
+    group = await join(groupName, { ...options, ...partition, faults, signal: stop.signal, waiting })
   } catch (error) {
     if (stop.signal.aborted) return
     throw error

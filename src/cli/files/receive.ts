@@ -3,7 +3,13 @@ import { type JoinOptions, join, TuttiError } from 'tutti'
 import { type ClientFlags, clientOption, joinOptionsWithClient } from '../client-option.js'
 import { FAILED } from '../exit.js'
 import { interruption } from '../interruption.js'
-import { addMemberOptions, positiveNumber, wholeNumber } from '../member-options.js'
+import {
+  addMemberOptions,
+  partitionOption,
+  partitionOptionsOf,
+  positiveNumber,
+  wholeNumber,
+} from '../member-options.js'
 import { DiskWatchdog } from './disk-watchdog.js'
 import { FileCount } from './file-count.js'
 import { type Ending, FileReceiver } from './file-receiver.js'
@@ -16,7 +22,7 @@ interface ReceiveFlags extends ClientFlags {
   readonly count?: number
   readonly timeout: number
   readonly failureTimeoutMs: number
-  readonly partition: 'majority' | 'continue'
+  readonly partition?: 'majority' | 'continue'
 }
 
 /** An exclusion costs a whole file, while a dead host costs this time only once. */
@@ -33,7 +39,7 @@ export function receiveCommand(): Command {
     .option('--count <n>', 'exit after this many files (default: run until Ctrl-C or SIGTERM)', wholeNumber)
     .option('--timeout <seconds>', timeout, positiveNumber, TIMEOUT_SECONDS)
     .option('--failure-timeout-ms <ms>', stall, wholeNumber, FAILURE_TIMEOUT_MS)
-    .option('--partition <choice>', 'which sides of a partition continue: majority, or all with continue', 'continue')
+    .addOption(partitionOption('continue'))
     .addHelpText(
       'after',
       `
@@ -55,13 +61,12 @@ async function runReceive(name: string, dir: string, flags: ReceiveFlags, comman
   const progress = new TransferProgress()
   const interrupted = interruption()
   const receiving = { store, progress, count, timeoutMs: 1_000 * flags.timeout, incarnations: [] }
-  // The defaults are for a group that this member creates. A client would warn that they have no effect.
-  const isStated = (key: keyof ReceiveFlags): boolean =>
-    !flags.client || command.getOptionValueSource(key) !== 'default'
+  // A client would warn that the default has no effect.
+  const statesTimeout = !flags.client || command.getOptionValueSource('failureTimeoutMs') !== 'default'
   const options: JoinOptions = {
     ...joinOptionsWithClient(flags),
-    partition: isStated('partition') ? flags.partition : undefined,
-    failureTimeoutMs: isStated('failureTimeoutMs') ? flags.failureTimeoutMs : undefined,
+    ...partitionOptionsOf(flags.partition, 'continue'),
+    failureTimeoutMs: statesTimeout ? flags.failureTimeoutMs : undefined,
     meta: RECEIVER,
     receive: false,
     signal: interrupted,

@@ -2,12 +2,11 @@ import { isDeepStrictEqual } from 'node:util'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import pino from 'pino'
 import { type JoinOptions, type LogOptions, type Order, TuttiError } from 'tutti'
-import { warnOfAmbiguity } from '../../base/input/warnings.js'
 import { type ClientFlags, clientOption, joinOptionsWithClient } from '../client-option.js'
 import { wrapped } from '../columns.js'
 import { FAILED, report } from '../exit.js'
 import { parseJson } from '../json.js'
-import { addMemberOptions, faultsOption, wholeNumber } from '../member-options.js'
+import { addMemberOptions, faultsOption, partitionOption, partitionOptionsOf, wholeNumber } from '../member-options.js'
 import { onOutputError } from '../output.js'
 import { OPS } from './command-fields.js'
 import { EventOutput } from './event-output.js'
@@ -58,9 +57,12 @@ docs/reference/pipe.md describes every field.`,
       ),
     )
     .option('--meta <json>', 'metadata that all members see in their views, such as {"port":3000}', json)
-    .option('--order <order>', 'default order of messages: fifo (the default), causal or total')
+    .option(
+      '--order <order>',
+      'order of messages: fifo, causal or total (default: total if a member has a state, else fifo)',
+    )
     .option('--expect <n>', 'delay the first view until the group has n members', wholeNumber)
-    .option('--partition <choice>', 'which sides of a partition continue: majority or continue')
+    .addOption(partitionOption('majority'))
     .option('--log <dir>', 'keep all messages in this directory, and read them after a restart')
     .option('--sync <when>', 'with --log: always, interval (the default) or never')
     .option(
@@ -117,7 +119,7 @@ function json(text: string): unknown {
   }
   // Members exchange their metadata as JSON, and each of them reads it with `JSON.parse`.
   if (!isDeepStrictEqual(meta, parseJson(text)))
-    warnOfAmbiguity('number', text, '--meta has an integer beyond 2^53, which is rounded: write it as a string')
+    throw new InvalidArgumentError('It has an integer beyond 2^53, which would be rounded: write that as a string.')
   return meta
 }
 
@@ -142,7 +144,7 @@ function pipeOptionsOf(flags: PipeFlags): JoinOptions {
     meta,
     order,
     expect,
-    partition,
+    ...partitionOptionsOf(partition, 'majority'),
     faults,
     seed,
     log,

@@ -1,7 +1,6 @@
 import { Command } from 'commander'
 import { TuttiError } from 'tutti'
 import { abortable } from '../../base/async.js'
-import { warnOfAmbiguity } from '../../base/input/warnings.js'
 import { checkPlainTopic } from '../../integrations/bus/patterns.js'
 import { positiveNumber } from '../member-options.js'
 import { DATA_HELP, dataOf } from './data.js'
@@ -34,13 +33,13 @@ Examples:
 
 /** A command before the pipe that has failed leaves the input empty. */
 const erasing = (topic: string): string =>
-  `standard input is empty, so the retained value of ${topic} becomes "". If you mean that, pass '""' instead of -`
+  `standard input is empty, so the retained value of ${topic} would become "". If you mean that, pass '""' instead of -`
 
 async function publish(group: string, topic: string, text: string, flags: PubFlags): Promise<void> {
   const { retain, timeout } = flags
   checkPlainTopic('the topic', topic)
   const data = await dataOf(text)
-  if (retain && text === '-' && data === '') warnOfAmbiguity('data', topic, erasing(topic))
+  if (retain && text === '-' && data === '') throw new TuttiError('ERR_TUTTI_OPTION', erasing(topic))
   await withBus(group, flags, timeout * 1_000, async ({ bus, stopped, leftMs }) => {
     const signal = AbortSignal.timeout(Math.min(leftMs, 2 ** 31 - 1))
     await abortable(bus.publish(topic, data, { retain, queue: false, signal }), stopped).catch(error => {

@@ -126,7 +126,7 @@ test('strokes under way reach the other pages, and malformed messages change not
   ben.group.on('error', error => errors.push(error))
   const bad = ['', '{', 'null', '[]', '{"live":7}', '{"people":[{}]}', '{"people":{"length":1}}', '{"live":{"at":-1}}']
   for (const text of bad) await sim.until(ann.group.channel('draw').send(text))
-  const eve = await sim.join('party', { name: 'eve' })
+  const eve = await sim.join('party', { name: 'eve', partition: 'continue' })
   const replica = await sim.until(eve.replicate('drawing', { initial: () => null, apply: () => undefined }))
   const strange = [null, {}, { merge: 7 }, { merge: { strokes: [{}], numbers: new Map() } }, { by: ann.id, first: 9 }]
   for (const change of strange) await sim.until(replica.send(change))

@@ -266,4 +266,32 @@ export const groupMutants = [
     replace: '',
     tests: ['test/protocol/scenarios/unfinished-joins.test.ts'],
   },
+  {
+    name: "option partition: a server that omits it takes the group's value",
+    file: 'src/runtime/options.ts',
+    find: 'options.voter === false || options.witness === true ||',
+    replace: 'true ||',
+    tests: ['test/group/partition-option.test.ts'],
+  },
+  {
+    name: 'option partition: a member stays after a merge into a group with the other value',
+    file: 'src/group/group.ts',
+    find: 'if (this.#lifecycle.hasJoined) this.#leaveBecause(refusal)',
+    replace: 'if (this.#lifecycle.hasJoined) return',
+    tests: ['test/group/partition-option.test.ts'],
+  },
+  {
+    name: 'option partition: a refused member commits writes while it winds down',
+    file: 'src/group/group.ts',
+    find: "if (this.#lifecycle.phase === 'stopping') this.#depart()",
+    replace: '',
+    tests: ['test/group/partition-option.test.ts'],
+  },
+  {
+    name: 'option partition: a command re-forms the group with its own default',
+    file: 'src/protocol/membership/agreement/new-lineage.ts',
+    find: 'options.decisions.lastView?.continues ?? ',
+    replace: '',
+    tests: ['test/group/partition-option.test.ts'],
+  },
 ]

@@ -241,4 +241,25 @@ export const orderMutants = [
     replace: 'if (distance(received, last) > 0) return false',
     tests: ['test/protocol/view/send-stream.test.ts'],
   },
+  {
+    name: 'default order: a member without a state sends in FIFO order to members with one',
+    file: 'src/runtime/default-order.ts',
+    find: "state !== 'none'",
+    replace: 'false',
+    tests: ['test/group/default-order.test.ts'],
+  },
+  {
+    name: 'default order: returns to FIFO when the last state has left',
+    file: 'src/runtime/default-order.ts',
+    find: 'this.#view = view\n',
+    replace: 'this.#view = view\n      this.#order = FIFO\n',
+    tests: ['test/group/default-order.test.ts'],
+  },
+  {
+    name: 'default order: a waiting message keeps the order of the time of its call',
+    file: 'src/runtime/send-queue.ts',
+    find: 'const waiting: Queued = { data, class: messageClass,',
+    replace: 'const waiting: Queued = { data, class: this.#classNow(messageClass),',
+    tests: ['test/group/default-order.test.ts'],
+  },
 ]

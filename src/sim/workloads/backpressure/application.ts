@@ -110,7 +110,7 @@ export class Shop implements Application {
   }
 
   async send(envelope: Envelope, isInLoop = false): Promise<ApiCall> {
-    const { stream, to, order, safe } = envelope
+    const { stream, to, order = 'fifo', safe } = envelope
     const { sim, operations } = this.#stage
     const { message, data } = this.#compose(envelope)
     const messenger = this.#messenger(stream)
@@ -126,7 +126,7 @@ export class Shop implements Application {
   offer(stream: StreamKind, bytes: number): void {
     for (let left = bytes; left > 0; left -= OFFERED_BYTES) {
       const { message, data } = this.#compose({ stream, messageBytes: Math.min(left, OFFERED_BYTES) })
-      if (!this.#messenger(stream).offer(data)) return
+      if (!this.#messenger(stream).offer(data, { order: 'fifo' })) return
       message.acceptedMs = this.#stage.sim.nowMs
     }
   }
