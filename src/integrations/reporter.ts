@@ -1,6 +1,6 @@
 import { type Group, TuttiError } from 'tutti'
 import { messageOf } from '../base/errors.js'
-import { emitWarning } from '../base/input/warnings.js'
+import { emitWarning } from '../base/process-warning.js'
 
 /** Reports a failure that no caller would see. */
 export type ReportFailure = (what: string, cause: unknown) => void

@@ -1,5 +1,5 @@
 import { bound } from '../base/async-scope.js'
-import { emitWarning } from '../base/input/warnings.js'
+import { emitWarning } from '../base/process-warning.js'
 
 /** What tutti needs of a logger. `console` and the loggers of pino, bunyan and winston have it. */
 export interface Logger {

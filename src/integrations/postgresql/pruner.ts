@@ -1,5 +1,5 @@
 import pg from 'pg'
-import { emitWarning } from '../../base/input/warnings.js'
+import { emitWarning } from '../../base/process-warning.js'
 import type { Connections } from './connections.js'
 import { gidOf } from './identifiers.js'
 import type { Schema } from './schema.js'
