@@ -1,5 +1,5 @@
 import { type Group, type JoinOptions, join, type Waiting } from 'tutti'
-import { emitWarning } from '../../src/base/input/warnings.js'
+import { emitWarning } from '../../src/base/process-warning.js'
 
 /** On a busy machine, the processes of a run start seconds apart. */
 const LATE_MS = 10_000

@@ -29,7 +29,7 @@ test('only ports use clocks, timers and randomness', () => {
 
 test('one function emits all process warnings, so that no warning bypasses the logger by accident', () => {
   const emitters = filesUnder('src').filter(path => /process\.emitWarning\b(?!`)/.test(textOf(path)))
-  expect(emitters).toEqual(['src/base/input/warnings.ts'])
+  expect(emitters).toEqual(['src/base/process-warning.ts'])
 })
 
 test('no file has open tasks, focused tests or silenced checks', () => {
