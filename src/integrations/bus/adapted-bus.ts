@@ -1,4 +1,4 @@
-import type { GroupInternals } from '../../group/internals.js'
+import type { Group } from 'tutti'
 import type { ReportFailure } from '../reporter.js'
 import type { Outgoing } from './publisher.js'
 import type { SizedSubscriber } from './types.js'
@@ -19,5 +19,5 @@ export interface AdaptedBus {
   /** Leaves the channel unread. */
   pause(): () => void
   /** Resolves when the member has joined, or with undefined if it never will. */
-  internals(): Promise<Pick<GroupInternals, 'after' | 'budget' | 'lifecycle'> | undefined>
+  internals(): Promise<Pick<Group['internals'], 'after' | 'budget' | 'lifecycle'> | undefined>
 }
