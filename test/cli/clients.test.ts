@@ -125,6 +125,8 @@ test('a pipe queues its publications only with --queue', async () => {
   const late = { op: 'publish', topic: 't', data: 2 }
   expect(await resultOf(pipes[0], late)).toMatchObject({ event: 'published' })
   expect(await resultOf(pipes[1], { ...late, timeoutMs: 500 })).toMatchObject({ code: 'ERR_TUTTI_ABORTED' })
+  expect(await pipes[0].leave()).toBe(1)
+  expect(pipes[0].of('error')).toContainEqual(expect.objectContaining({ code: 'ERR_TUTTI_LEFT' }))
 })
 
 test('a pipe with --no-receive gets no messages to the group, but everything that it asks for', async () => {

@@ -70,6 +70,7 @@ describe('a path', () => {
 
   test.each([
     ['~ann/data', 'a ~ that the shell has not expanded'],
+    ['undefined/data', 'a variable that is not set'],
     ['$HOME/data', 'a variable that the shell has not expanded'],
     ['$(STATE)/data', 'a variable that the shell has not expanded'],
     ['$STATE-data', 'a variable that the shell has not expanded'],

@@ -245,6 +245,33 @@ test('a stream at full speed lets the same member offer messages', async () => {
   expect(writer.bytesWritten).toBeLessThan(CONTENT.length)
 })
 
+describe('an async listener', () => {
+  test('that fails after the last byte fails the writer', async () => {
+    const [sim, a, b] = await setUp('ab')
+    const error = once(b, 'error')
+    b.on('stream', async stream => {
+      await text(stream)
+      await sim.sleep(50)
+      throw new Error('ENOSPC')
+    })
+    const writer = a.createWriteStream().end('short')
+    expect(await sim.until(outcomeOf(writer))).toMatchObject({ code: 'ERR_TUTTI_STREAM' })
+    expect(statesOf(writer)).toEqual(['b: failed, ENOSPC'])
+    expect(await error).toMatchObject([{ code: 'ERR_TUTTI_LISTENER' }])
+  })
+
+  test('that reads the stream and then leaves is done', async () => {
+    const [sim, a, b] = await setUp('ab')
+    b.once('stream', async stream => {
+      await text(stream)
+      await b.leave()
+    })
+    const writer = a.createWriteStream().end('short')
+    await sim.until(finished(writer))
+    expect(statesOf(writer)).toEqual(['b: done'])
+  })
+})
+
 describe('waitUntil', () => {
   test('delays the writer until the work is done', async () => {
     const [sim, a, b] = await setUp('ab')

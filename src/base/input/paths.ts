@@ -6,6 +6,7 @@ import { attempt, optionError } from '../errors.js'
 
 const IN_HOME = sep === '/' ? /^~(\/|$)/ : /^~([/\\]|$)/
 const VARIABLE = /^(\$[{(]?[a-z_]|%\w+%)/i
+const UNSET = /^undefined([/\\]|$)/
 const INVISIBLE = /^\s|\s$|\p{Cc}/u
 
 /**
@@ -31,6 +32,8 @@ function mistakeIn(path: string): string | undefined {
     return 'begins with a ~ that the shell has not expanded: write ~/ for your home directory, or ./~ if you mean that name'
   if (VARIABLE.test(path))
     return 'begins with a variable that the shell has not expanded: write the full path, or begin with ./ if you mean that name'
+  if (UNSET.test(path))
+    return "begins with 'undefined', as from a variable that is not set: set it, or begin with ./ if you mean that name"
   if (INVISIBLE.test(path))
     return 'has a control character, or a space at one end, perhaps from a file with Windows line ends: remove it'
   return undefined

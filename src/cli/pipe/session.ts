@@ -132,7 +132,7 @@ export class PipeSession {
     })
     group.on('reset', () => output.replacement('reset', 0))
     group.on('lost', (sent: Sent, error: TuttiError) => this.#deferred.add(() => this.#onLost(sent, error)))
-    group.on('error', (error: TuttiError) => this.#deferred.add(() => output.failure(error)))
+    group.on('error', (error: TuttiError) => this.#deferred.add(() => this.#onError(error)))
   }
 
   get isBusy(): boolean {
@@ -415,6 +415,12 @@ export class PipeSession {
     } catch (error) {
       this.#output.failure(commandError(error))
     }
+  }
+
+  /** With `--queue`, a publication can still fail after its result, because this member leaves. */
+  #onError(error: TuttiError): void {
+    if (error.code === 'ERR_TUTTI_LEFT') this.#fail(error, undefined)
+    else this.#output.failure(error)
   }
 
   #fail(error: Failure, id: string | undefined): void {

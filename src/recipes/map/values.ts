@@ -4,10 +4,15 @@ import type { Inspect } from '../../base/inspect.js'
 import { type MapEntry, sumOf } from '../../services/machines/map.js'
 import { loadValue } from '../../services/machines/stored-value.js'
 
-/** A function of `update` that has changed its copy of the value, and forgotten to return it, would erase the value. */
+/**
+ * A function of `update` that has changed its copy of the value, and forgotten to return it, would erase the value. An
+ * arrow function then returns something by accident, such as the length from `push`.
+ */
 export function checkReturned(key: string, result: unknown, argument: unknown, entry: MapEntry | undefined): void {
-  if (result !== undefined || isDeepStrictEqual(argument, loadValue(entry?.value))) return
-  throw optionError(`the function of map.update has changed the value of ${key}, but returns nothing: return the value`)
+  const isAccident = result === undefined || typeof result === 'number' || typeof result === 'boolean'
+  if (!isAccident || typeof argument !== 'object' || isDeepStrictEqual(argument, loadValue(entry?.value))) return
+  const problem = `the function of map.update has changed the value of ${key}, but returns ${result ?? 'nothing'}`
+  throw optionError(`${problem}: return the value`)
 }
 
 /**

@@ -20,6 +20,7 @@ export class InboundStreams {
   readonly #open = new Map<string, GroupReadStream>()
   /** The streams that began before `join` resolved. Null once it has. */
   #early: Set<GroupReadStream> | null = new Set()
+  readonly #leaving = new AbortController()
 
   constructor(channel: ServiceChannel, context: MemberContext, emit: EmitStream) {
     this.#channel = channel
@@ -54,6 +55,10 @@ export class InboundStreams {
     for (const stream of early) this.#offer(stream)
   }
 
+  onLeave(): void {
+    this.#leaving.abort()
+  }
+
   /**
    * Fails the streams that are incomplete.
    * @param channel  if given, fails only the streams of this channel
@@ -84,6 +89,7 @@ export class InboundStreams {
       channel: { tag, check },
       windowBytes,
       clock: this.#context.clock,
+      leaving: this.#leaving.signal,
       report,
       onUnheardError,
     })

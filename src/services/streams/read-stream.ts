@@ -1,4 +1,5 @@
 import { Readable } from 'node:stream'
+import { onAbort } from '../../base/async.js'
 import { AsyncScope } from '../../base/async-scope.js'
 import { messageOf, optionError, TuttiError } from '../../base/errors.js'
 import type { ClockPort } from '../../base/ports.js'
@@ -18,6 +19,8 @@ export interface ReaderLink {
   readonly channel: ChannelId
   readonly windowBytes: number
   readonly clock: ClockPort
+  /** Aborts when the member is about to leave its view. */
+  readonly leaving: AbortSignal
   report(report: StreamReport): void
   /** The stream has failed, and has no listener for that. */
   onUnheardError(error: TuttiError): void
@@ -39,6 +42,8 @@ export class GroupReadStream extends Readable {
   #isWanted = false
   /** Number of the promises of `waitUntil` that have not settled. */
   #unsettled = 0
+  /** The promises of the listeners that are still running. */
+  readonly #listening = new Set<PromiseLike<unknown>>()
   /** The last report has been sent to the sender. */
   #isOver = false
 
@@ -73,6 +78,21 @@ export class GroupReadStream extends Readable {
       this.#unsettled--
       this.#reportIfDone()
     }
+  }
+
+  /**
+   * @internal Makes the sender wait for an async listener, which may fail after the last byte. The wait ends when this
+   * member leaves, because the listener itself may await that.
+   */
+  waitForListener(running: PromiseLike<unknown>): void {
+    const end = (): void => {
+      detach()
+      this.#listening.delete(running)
+      this.#reportIfDone()
+    }
+    const detach = onAbort(this.#link.leaving, end)
+    this.#listening.add(running)
+    running.then(end, end)
   }
 
   /** @internal */
@@ -152,7 +172,7 @@ export class GroupReadStream extends Readable {
   }
 
   #reportIfDone(): void {
-    if (this.readableEnded && this.#unsettled === 0) this.#reportLast(['done', this.#link.id])
+    if (this.readableEnded && this.#unsettled + this.#listening.size === 0) this.#reportLast(['done', this.#link.id])
   }
 
   #reportLast(report: StreamReport): void {

@@ -25,6 +25,12 @@ test('update rejects a function that changes its argument and returns nothing', 
   expect(map.get('ann')).toEqual({ items: ['tea'] })
 })
 
+test('update rejects a function that returns the result of `push`, but not one that counts', async () => {
+  const { sim, map } = await shop()
+  await expect(sim.until(map.update('ann', cart => cart.items.push('milk')))).rejects.toThrow('but returns 2')
+  expect(await sim.until(map.update('ann', cart => cart.items.length))).toBe(1)
+})
+
 test('update stores undefined for a function that leaves its argument alone', async () => {
   const { sim, map } = await shop()
   for (const key of ['ann', 'bob']) await sim.until(map.update(key, () => undefined))
