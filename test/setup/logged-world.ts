@@ -62,9 +62,9 @@ export class LoggedWorld extends World<Application> {
     await this.until(group.send(message, { durable: true }))
   }
 
-  /** Sends messages that fill many segments. */
+  /** Sends messages that fill many segments, and waits for no disk. */
   async fill({ group }: Application, count = 150): Promise<void> {
-    for (let i = 0; i < count; i++) await this.until(group.send(`${i}`.padEnd(200)))
+    for (let i = 0; i < count; i++) await this.until(group.send(`${i}`.padEnd(200), { durable: false }))
   }
 
   openMap({ group }: Application): Promise<ReplicatedMap<number>> {

@@ -23,4 +23,16 @@ export const ACCEPTED: readonly Accepted[] = [
     reason:
       'Closing maps brings the next checkpoint forward. A later checkpoint would have to rebuild the closed maps, and by then other states may have taken their memory',
   },
+  {
+    program: 'sessions',
+    count: 'decodedValues',
+    most: 900,
+    reason: 'Each read returns a copy of its own, so that a program that edits it does not change later reads',
+  },
+  {
+    program: 'price lists',
+    count: 'decodedValues',
+    most: 60,
+    reason: 'Each read returns a copy of its own. A program that often reads a large value is pointed to `peek`',
+  },
 ]

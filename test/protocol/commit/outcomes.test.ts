@@ -24,7 +24,7 @@ function bank(join: JoinOptions = {}, options: TransactionsOptions = {}) {
         if (typeof part === 'string') throw new Error(part)
         parts.add(id)
         note('prepare', id)
-        return part > 0 && sim.sleep(part)
+        if (part > 0) return sim.sleep(part)
       },
       commit: ({ id }) => parts.delete(id) && note('commit', id),
       abort: ({ id }) => parts.delete(id) && note('abort', id),

@@ -24,7 +24,10 @@ async function shop(apps: string, join?: Parameters<typeof reportingSite>[1], se
   const orders: Record<string, Transactions> = {}
   const open = async (name: string) => {
     const participant = {
-      prepare: (ms: number) => prepared.push(name) && ms > 0 && site.sleep(ms),
+      prepare(ms: number) {
+        prepared.push(name)
+        if (ms > 0) return site.sleep(ms)
+      },
       commit: () => ran.push(`${name} commit`),
       abort: () => ran.push(`${name} abort`),
     }
