@@ -78,7 +78,7 @@ describe('an application that reads its log more slowly than a feed runs', () =>
     const counts = { sent: 0, read: [] as number[], eachMs: 20 }
     feeder.on('message', () => counts.sent++)
     void (async () => {
-      for (;;) await Promise.all([feeder.send('x'.repeat(4_000)), sim.sleep(5)])
+      for (;;) await Promise.all([feeder.send('x'.repeat(4_000), { durable: false }), sim.sleep(5)])
     })()
     await sim.runUntil(() => counts.sent >= 1_100)
     void (async () => {

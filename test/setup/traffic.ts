@@ -39,7 +39,9 @@ export class Feed {
   constructor(group: Group, messageBytes = 1_000, to?: string) {
     const message = new Uint8Array(messageBytes)
     const receiver = group.view.members.find(({ name }) => name === to)
-    this.#done = this.#run(messageBytes, () => (receiver ? group.tell(receiver, message) : group.send(message)))
+    this.#done = this.#run(messageBytes, () =>
+      receiver ? group.tell(receiver, message) : group.send(message, { durable: false }),
+    )
   }
 
   stop(): Promise<void> {

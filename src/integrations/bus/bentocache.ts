@@ -43,6 +43,7 @@ const clearing = (namespace: string | undefined): Invalidation => ({ type: 'clea
 const prefixesOf = (namespace: string): string[] =>
   namespace.split(':').map((_, i, parts) => parts.slice(0, i + 1).join(':'))
 
+/** @internal */
 export const bentocacheBus = (bus: AdaptedBus): BentocacheBus => ({ options: {}, factory: () => transportOf(bus) })
 
 function transportOf(bus: AdaptedBus): Transport {

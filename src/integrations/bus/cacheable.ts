@@ -30,6 +30,7 @@ const ID = 'tutti'
 /** A topic is the cache's namespace, if any, and then `cache:` with the kind of change. `reset` is tutti's own. */
 const topicFor = (kind: 'delete' | 'reset', topic: string): string => topic.replace(/:(?:set|delete)$/, `:${kind}`)
 
+/** @internal */
 export function cacheableSync(bus: AdaptedBus): CacheableSync {
   const subscriptions = new Map<string, (Handler & { end(): void })[]>()
   /** By the topic that deletes them. */

@@ -12,6 +12,7 @@ export interface PubSub {
   asyncIterableIterator<T>(triggers: string | readonly string[]): AsyncIterableIterator<T>
 }
 
+/** @internal */
 export function pubSub(bus: AdaptedBus): PubSub {
   const subscriptions = new Map<number, () => void>()
   let lastId = 0
