@@ -32,7 +32,7 @@ export class SteadyApplication implements Application {
     const data = id.padEnd(call.bytes, '.')
     switch (call.kind) {
       case 'send':
-        return group.send(data, { order: call.order, safe: call.safe })
+        return group.send(data, { order: call.order, safe: call.safe, durable: false })
       case 'write':
         return this.#map!.set(id, data)
       case 'request':
