@@ -136,6 +136,17 @@ test('a member learns that it was excluded because full-size packets do not reac
   expect(d.exclusions).toEqual(['no-progress'])
 })
 
+test('a member does not blame the MTU for the packets that a broken link holds back', { tags: 'slow' }, () => {
+  const story = new Story()
+  const [, b, , d] = story.group('a', 'b', 'c', 'd')
+  story.losing(({ to, bytes }) => to === 'd' && bytes.length > 480)
+  b.send('L'.repeat(2_000))
+  story.run(5)
+  story.losing(({ from, to }) => ['bd', 'db'].includes(from + to))
+  story.until(() => d.exclusions.length > 0)
+  expect(d.exclusions).toEqual(['silent'])
+})
+
 test('a member learns that it was excluded because the others did not receive it', { tags: 'slow' }, () => {
   const story = new Story()
   const [, , c] = story.group('a', 'b', 'c')

@@ -42,11 +42,14 @@ export const newcomerMutants = [
     'unreached.length <= UNREACHED_MAX ? unreached : []',
     CLIENTS,
   ),
+  mutant('broken links count as a wrong MTU', 'src/protocol/engine/engine.ts', 'isStuck && reachesAll', 'isStuck', [
+    'test/protocol/scenarios/exclusions.test.ts',
+  ]),
   mutant(
     'broken links count as slow reading',
     'src/protocol/engine/engine.ts',
-    ' && !installed?.unreached(this.#nowMs).length',
-    '',
+    '(delivery.hasUnread && reachesAll)',
+    'delivery.hasUnread',
     CLIENTS,
   ),
   mutant(
