@@ -201,7 +201,7 @@ export class OutageSchedule {
       case 'scaling up':
         return site.start(site.add(site.serverRole))
       case 'older joiner':
-        return site.start(site.add('server'), site.cluster.options.release)
+        return site.start(site.add(site.serverRole), site.cluster.options.release)
       case 'scaling down':
         return this.#retire(random.pick(this.#servers))
       case 'hung disk':
