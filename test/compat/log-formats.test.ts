@@ -88,10 +88,13 @@ describe.each([
       )
       const leave = () => Promise.all(groups.map(group => group.leave()))
       onTestFinished(leave)
-      for (const group of groups) group.on('message', () => {})
+      // These members have no `state`, so they cannot read the messages that the fixture's checkpoint has replaced.
+      const errors = []
+      for (const group of groups) group.on('message', () => {}).on('error', ({ code }) => errors.push(code))
       for (const group of groups) expect(await read(group, build)).toEqual(content)
       expect(await (await build.ReplicatedMap.open(groups[0], 'starts')).increment('count')).toBe(i + 1)
       await leave()
+      expect(errors.filter(code => code !== 'ERR_TUTTI_REPLAY_INCOMPLETE')).toEqual([])
       expect(await formats()).toEqual(paths.map(() => (build === current ? 9 : 8)))
     }
   }
