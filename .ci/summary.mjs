@@ -11,7 +11,8 @@ const seconds = ms => `${Math.round(ms / 1_000)} s`.padStart(8)
 
 // A simulation waits for the CPU for most of its time. A file with real members mostly waits for timers and processes.
 const costMs = ({ project, wallMs, cpuMs }) => (project === 'deterministic' ? cpuMs : wallMs)
-const files = ofAllRuns('-times').sort((a, b) => costMs(b) - costMs(a))
+const extras = ofAllRuns('-times')
+const files = extras.flatMap(({ times }) => times).sort((a, b) => costMs(b) - costMs(a))
 console.log('Test files by project: the CPU time of `deterministic`, and the elapsed time of the others.')
 for (const name of new Set(files.map(({ project }) => project))) {
   const totalMs = files.reduce((sum, file) => sum + (file.project === name ? costMs(file) : 0), 0)
@@ -37,5 +38,9 @@ for (const file of results.filter(hasFailed)) {
   for (const { fullName, failureMessages } of file.assertionResults.filter(hasFailed))
     console.log(`  ${fullName}: ${failureMessages.join('\n').slice(0, 1_500)}`)
 }
+// An error that no test has caught fails the run too.
+const unhandled = extras.flatMap(({ errors }) => errors)
+for (const { file, text } of unhandled) console.log(`UNHANDLED in ${file}: ${text.slice(0, 1_500)}`)
+const failed = sum('numFailedTests') + unfinished.length + broken.length + unhandled.length
 if (sum('numPendingTests') > 0) console.log(`${sum('numPendingTests')} skipped`)
-console.log(`${sum('numPassedTests')} passed, ${sum('numFailedTests') + unfinished.length + broken.length} failed`)
+console.log(`${sum('numPassedTests')} passed, ${failed} failed`)

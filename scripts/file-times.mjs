@@ -1,4 +1,5 @@
-// A reporter that writes the time of each test file, for the summary of .ci/run.
+// A reporter that writes what the summary of .ci/run needs beyond the JSON report: the time of each test file, and the
+// errors that no test has caught.
 import { writeFileSync } from 'node:fs'
 
 export default class FileTimes {
@@ -6,7 +7,7 @@ export default class FileTimes {
     this.path = config.outputFile.times
   }
 
-  onTestRunEnd(modules) {
+  onTestRunEnd(modules, unhandled) {
     const times = modules.map(module => {
       const { setupDuration, collectDuration, duration } = module.diagnostic()
       return {
@@ -16,6 +17,7 @@ export default class FileTimes {
         cpuMs: module.meta().cpuMs ?? 0,
       }
     })
-    writeFileSync(this.path, JSON.stringify(times))
+    const errors = unhandled.map(({ VITEST_TEST_PATH: file, stack, message }) => ({ file, text: stack ?? message }))
+    writeFileSync(this.path, JSON.stringify({ times, errors }))
   }
 }
