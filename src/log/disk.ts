@@ -22,6 +22,10 @@ export interface Disk {
   remove(name: string): Promise<void>
   /** Removes these files of a folder, and then the folder if it is empty. Their room is free when it resolves. */
   removeFolder(folder: string, files: readonly string[]): Promise<void>
+  /** The length of a file. */
+  size(name: string): Promise<number>
+  /** The size of the volume that has the directory. */
+  volumeBytes(): Promise<number>
   /** Makes the creation, renaming and removal of files survive a power cut. */
   sync(): Promise<void>
   /** Rejects with ERR_TUTTI_LOG_LOCKED if this process has lost the lock. Each change of a file checks that too. */
@@ -98,6 +102,10 @@ export const isDamage = (error: unknown): error is TuttiError =>
 
 /** Whether a path leads to nothing. ENOTDIR says that a file has taken the place of a directory on the way. */
 export const isGone = (error: unknown): boolean => ['ENOENT', 'ENOTDIR'].includes((error as { code: string }).code)
+
+/** Whether a read has met a missing file, or a bad sector. */
+export const isUnreadable = (error: unknown): boolean =>
+  ['ENOENT', 'EIO'].includes((error as { code?: string } | undefined)?.code ?? '')
 
 /** Removes a file that another program may have deleted already. */
 export const removeIfPresent = (disk: Pick<Disk, 'remove'>, name: string): Promise<void> =>

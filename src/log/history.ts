@@ -20,6 +20,8 @@ export interface HistoryOptions {
   readonly asOf?: number
   /** See `LogPort.read`. */
   readonly chunkBytes?: number
+  /** Whether to include the time records. Like those of views, they have no `messages`. */
+  readonly hasTimes?: boolean
 }
 
 /**
@@ -31,7 +33,7 @@ export async function* history(
   persisted: PersistentState,
   after: number,
   upTo = Number.POSITIVE_INFINITY,
-  { asOf, chunkBytes }: HistoryOptions = {},
+  { asOf, chunkBytes, hasTimes }: HistoryOptions = {},
 ): AsyncGenerator<HistoryRecord[]> {
   if (after >= upTo) return
   let view: AgreedView | undefined
@@ -41,7 +43,7 @@ export async function* history(
       if (record.number > upTo) break
       const type = typeOf(record)
       if (view === undefined || type === 'view') view = persisted.viewAt(record.number)?.view
-      if (type === 'view') entries.push({ record, view, messages: undefined })
+      if (type === 'view' || (type === 'time' && hasTimes)) entries.push({ record, view, messages: undefined })
       else if (type === 'messages') {
         const { rank, safe, channel, count, index } = messagesHead(record)
         entries.push({ record, view, messages: { rank, safe, channel, count, index, last: index + count - 1 } })

@@ -1,8 +1,9 @@
 import { invariant } from '../base/errors.js'
 import type { LogEntry, LogHandler } from '../base/ports.js'
+import type { BlockPlace } from './archive/span-index.js'
 import { encodeBlock } from './block.js'
 import { DamagedLogs } from './damaged-logs.js'
-import { BACKLOG_BYTES, logError, type StartTimer } from './disk.js'
+import { BACKLOG_BYTES, type InRoom, logError, type StartTimer } from './disk.js'
 import { DiskReserve } from './disk-reserve.js'
 import type { SegmentFiles } from './segment-files.js'
 import type { TimedDisk } from './timed-disk.js'
@@ -29,6 +30,13 @@ const MARK_MS = 50
 /** Entries that wait for the same write go into one block up to this size. */
 const BLOCK_BYTES_MAX = 1_048_576
 
+/** The archive of a log, as its writer sees it. */
+export interface WriterArchive {
+  readonly fit: InRoom
+  /** @param first  the number of the first entry */
+  onBlock(place: BlockPlace, first: number, entries: readonly LogEntry[]): void
+}
+
 interface Append {
   readonly entries: readonly LogEntry[]
   readonly bytes: number
@@ -42,6 +50,9 @@ interface Append {
 export class LogWriter {
   readonly room: DiskReserve
   readonly damagedLogs: DamagedLogs
+  /** Makes room with the files that the log can do without, but does not wait for room. */
+  readonly inRoom: InRoom
+  readonly #archive: WriterArchive | undefined
   readonly #disk: TimedDisk
   readonly #files: SegmentFiles
   readonly #timer: StartTimer
@@ -78,7 +89,9 @@ export class LogWriter {
     { sync, reserveBytes }: WriterSettings,
     salt: number,
     last: number,
+    archive?: WriterArchive,
   ) {
+    this.#archive = archive
     this.#disk = disk
     this.#files = files
     this.#timer = timer
@@ -88,8 +101,9 @@ export class LogWriter {
     this.#written = last
     this.#synced = last
     this.damagedLogs = new DamagedLogs(disk)
+    this.inRoom = write => this.damagedLogs.fit(archive === undefined ? write : () => archive.fit(write))
     const onFull = (isFull: boolean): void => this.#handler?.full(isFull)
-    this.room = new DiskReserve(disk, timer, reserveBytes ?? RESERVE_BYTES, this.damagedLogs.fit, onFull)
+    this.room = new DiskReserve(disk, timer, reserveBytes ?? RESERVE_BYTES, this.inRoom, onFull)
   }
 
   get last(): number {
@@ -183,6 +197,7 @@ export class LogWriter {
     const block = encodeBlock(entries, first, marked, this.#salt)
     this.#isMarkDue = false
     await this.room.fit(() => this.#files.write(block, first, sync && !hasBacklog))
+    this.#archive?.onBlock(this.#files.lastBlock, first, entries)
     this.#marked = marked
     this.#written += entries.length
     this.#checkOrder()

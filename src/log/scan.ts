@@ -57,6 +57,13 @@ export interface LogScan {
   readonly hasGuard: boolean
 }
 
+/** Learns where the blocks of a log lie. */
+export interface ScanIndex {
+  /** Called before the first block. @param first  the first record of the oldest segment */
+  begin(first: number, salt: number): Promise<void>
+  add(segment: Segment, offset: number, block: Block): void
+}
+
 /**
  * Reads a log and checks every block, but changes nothing.
  * @param visit  called for each good block, in sequence
@@ -64,7 +71,12 @@ export interface LogScan {
  * @throws TuttiError  ERR_TUTTI_UNSUPPORTED if a later release has written the log, ERR_TUTTI_OPTION if it belongs to
  *   another group
  */
-export async function scanLog(disk: Disk, visit: (block: Block) => void, group?: string): Promise<LogScan> {
+export async function scanLog(
+  disk: Disk,
+  visit: (block: Block) => void,
+  group?: string,
+  index?: ScanIndex,
+): Promise<LogScan> {
   const entries = await disk.list()
   const files = numbered(entries, 'segment')
   const checkpoints = numbered(entries, 'checkpoint').map(({ first }) => first)
@@ -81,6 +93,7 @@ export async function scanLog(disk: Disk, visit: (block: Block) => void, group?:
   const segments: Segment[] = []
   let next = files[0]?.first ?? 1
   let fault = missingBegin(files, checkpoints, isMigrated)
+  if (header !== undefined) await index?.begin(next, header.salt)
   for (const [i, { name, first, bytes }] of files.entries()) {
     if (fault !== undefined) break
     // The records before this segment are missing, so the fault lies at the end of the one before.
@@ -97,6 +110,7 @@ export async function scanLog(disk: Disk, visit: (block: Block) => void, group?:
     for await (const block of blocksIn(disk, name, header!.salt, () => bytes)) {
       if (block.first !== next) break
       next += block.records.length
+      index?.add(segment, segment.bytes, block)
       segment.bytes += block.bytes
       visit(block)
     }

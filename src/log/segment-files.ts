@@ -1,4 +1,5 @@
 import type { LogEntry } from '../base/ports.js'
+import type { BlockPlace } from './archive/span-index.js'
 import { BLOCK_HEADER_BYTES, type EncodedBlock, encodeBlock } from './block.js'
 import { type Disk, type DiskFile, isFullError, isGone, logError, naming, removeIfPresent } from './disk.js'
 import type { HeaderPlace } from './file-watch.js'
@@ -80,6 +81,11 @@ export class SegmentFiles {
 
   get lastHeader(): HeaderPlace {
     return { name: this.#current.segment.name, at: this.#lastHeaderAt }
+  }
+
+  get lastBlock(): BlockPlace {
+    const { segment } = this.#current
+    return { segment, offset: this.#lastHeaderAt, bytes: segment.bytes - this.#lastHeaderAt }
   }
 
   /** Whether the file of the current segment is lost, so that any further block begins a new one. */

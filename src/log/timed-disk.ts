@@ -63,6 +63,14 @@ export class TimedDisk implements Disk {
     return this.time(this.#disk.removeFolder(folder, files))
   }
 
+  size(name: string): Promise<number> {
+    return this.time(this.#disk.size(name))
+  }
+
+  volumeBytes(): Promise<number> {
+    return this.time(this.#disk.volumeBytes())
+  }
+
   sync(): Promise<void> {
     return this.time(this.#disk.sync())
   }

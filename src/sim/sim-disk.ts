@@ -246,6 +246,14 @@ class Mount implements Disk {
     for (const name of files) await this.remove(`${folder}/${name}`)
   }
 
+  size(name: string): Promise<number> {
+    return this.#call(() => this.#file(name).length)
+  }
+
+  async volumeBytes(): Promise<number> {
+    return this.#disk.bytesMax
+  }
+
   sync(): Promise<void> {
     return this.#sync(this.#disk)
   }
@@ -263,8 +271,9 @@ class Mount implements Disk {
         const { file, pieces, at } = write
         // The bytes are read only now, so that a caller that reuses them too early damages its log.
         const bytes = Buffer.concat(pieces)
-        const used = [...this.#disk.files.values()].reduce((sum, { length }) => sum + length, 0)
-        const room = this.#disk.bytesMax - used + file.length - at
+        const { bytesMax, files } = this.#disk
+        const used = bytesMax < Infinity ? files.values().reduce((sum, { length }) => sum + length, 0) : 0
+        const room = bytesMax - used + file.length - at
         file.write(bytes.subarray(0, Math.max(0, room)), at)
         if (bytes.length > room) throw failure('ENOSPC')
       })

@@ -3,7 +3,7 @@
 
 const DECIMAL = String.raw`(\d+(?:\.\d*)?|\.\d+)`
 const NUMBER = new RegExp(`^(?:[+-]?${DECIMAL}|Infinity)$`)
-const DURATION = new RegExp(String.raw`^${DECIMAL}\s?(ms|s|sec|m|min|h)$`, 'i')
+const DURATION = new RegExp(String.raw`^${DECIMAL}\s?(ms|s|sec|m|min|h|d)$`, 'i')
 const SIZE = new RegExp(String.raw`^${DECIMAL}\s?([kmg]i?)?b?$`, 'i')
 const PERCENTAGE = new RegExp(String.raw`^${DECIMAL}\s?%$`)
 const RATE = new RegExp(String.raw`^${DECIMAL}\s?([kmg]i?)?(bytes?|bits?|b)?(/s|ps)?$`, 'i')
@@ -15,6 +15,7 @@ const MS_OF_UNIT: Readonly<Record<string, number>> = {
   m: 60_000,
   min: 60_000,
   h: 3_600_000,
+  d: 86_400_000,
 }
 
 /** Reads `'7475'`, `'0.5'` or `'Infinity'`. */

@@ -1,4 +1,4 @@
-import type { Stats } from 'node:fs'
+import type { Stats, StatsFs } from 'node:fs'
 import fs, { type FileHandle } from 'node:fs/promises'
 
 /** The part of `fs.Stats` that can pass between threads. */
@@ -13,6 +13,7 @@ export interface PlainCalls {
   fstat(fd: number): Status
   stat(path: string): Status
   lstat(path: string): Status
+  statfs(path: string): Pick<StatsFs, 'bsize' | 'blocks'>
   readdir(path: string): string[]
   mkdir(path: string, options: { recursive: true; mode: number }): string | undefined
   rename(from: string, to: string): void

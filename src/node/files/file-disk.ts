@@ -161,6 +161,16 @@ class FileDisk implements Disk {
     if ((await this.#calls.call('readdir', path)).length === 0) await this.#calls.call('rmdir', path)
   }
 
+  async size(name: string): Promise<number> {
+    return (await this.#calls.call('stat', join(this.path, name))).size
+  }
+
+  async volumeBytes(): Promise<number> {
+    const { bsize, blocks } = await this.#calls.call('statfs', this.path)
+    // Some network file systems report no size.
+    return bsize * blocks || Number.POSITIVE_INFINITY
+  }
+
   async sync(): Promise<void> {
     // Windows cannot sync a directory, and needs no such call.
     if (process.platform !== 'win32') await this.#directory.sync()

@@ -1,0 +1,91 @@
+import type { AgreedView } from './agreed-view.js'
+
+/**
+ * A place in a group's history: after the message `index`, in the view with that tag. The index alone would not do,
+ * because a restore or a re-form gives it to another message.
+ */
+export interface Position {
+  readonly tag: number
+  readonly index: number
+}
+
+/** The messages up to `index` were logged no later than `ms`, a time of day. */
+export interface TimeMark {
+  readonly ms: number
+  readonly index: number
+}
+
+/** A view, and the index of the last message before it. */
+export interface ArchivedView {
+  readonly view: AgreedView
+  readonly index: number
+}
+
+export type ArchiveEntry =
+  | ({ readonly type: 'view' } & ArchivedView)
+  | ({ readonly type: 'time' } & TimeMark)
+  /** The body of a record of messages, of which those after the index `after` and up to `last` count. */
+  | {
+      readonly type: 'messages'
+      readonly view: AgreedView
+      readonly body: Uint8Array
+      readonly after: number
+      readonly last: number
+    }
+
+/** About 1 MiB of a history: the messages after the index `after` and up to `last`, with their views and times. */
+export interface Passage {
+  readonly after: number
+  readonly last: number
+  /** The view at its beginning. */
+  readonly first: ArchivedView
+  readonly entries: readonly ArchiveEntry[]
+}
+
+/** How far back the history of a log reaches. */
+export interface Extent {
+  /** The log has every message with a higher index. */
+  readonly index: number
+  /** About when the oldest of them was logged, as a time of day. Undefined if the log does not tell. */
+  readonly sinceMs: number | undefined
+  /** The size of the files that stay only for the history. */
+  readonly keptBytes: number
+}
+
+/** Why a history has become shorter than `keepMs`. */
+export type Shortening =
+  | { readonly cause: 'size'; readonly bytesMax: number }
+  | { readonly cause: 'full' }
+  | { readonly cause: 'failure'; readonly error: unknown }
+
+/** How long a log keeps the messages that a checkpoint has replaced. */
+export interface Retention {
+  readonly keepMs: number
+  /** Undefined: the default, which depends on the volume. */
+  readonly keepBytes: number | undefined
+  timeOfDay(): number
+  onShortened(shortening: Shortening): void
+}
+
+/**
+ * The unbroken end of a log's history, including the part that checkpoints have replaced. It has the records that are
+ * written. A reader holds nothing up, so the beginning can expire between any two calls.
+ */
+export interface LogArchive {
+  /** Undefined while the log has no view. */
+  readonly extent: Extent | undefined
+  /** Resolves when `extent` includes the files of earlier runs. It has the size up to which files are kept. */
+  opened(): Promise<{ readonly bytesMax: number }>
+  has(position: Position): Promise<boolean>
+  /** An index up to which all messages are older than that time. Undefined if a newer message may be gone. */
+  indexAtTime(ms: number): Promise<number | undefined>
+  /** The index up to which no message has a higher token. Undefined if a message with a higher one may be gone. */
+  indexAtToken(token: number): Promise<number | undefined>
+  /** The size of the kept files that have messages after that index. */
+  keptBytesAfter(index: number): Promise<number>
+  /**
+   * Begins with the passage that has the message after that index, or with the oldest one. Passages may be missing
+   * at the beginning and in the middle, if they have expired.
+   */
+  read(index: number): AsyncIterable<Passage>
+}
