@@ -1,3 +1,4 @@
+import type { Retention } from '../base/archive.js'
 import { AsyncScope } from '../base/async-scope.js'
 import type { DeliveredEvent, Delivery, StateEvent } from '../base/delivery.js'
 import { isView } from '../base/delivery.js'
@@ -44,6 +45,7 @@ export interface DriverSink {
   onResize?(): void
   /** Receives the log's reports of a full or stalled disk. */
   readonly disk?: DiskMonitor
+  readonly retention?: Retention
   /** See `JournalHost.onDamaged`. */
   onLogDamage?(error: TuttiError): boolean
   onLogLoss?(error: TuttiError): boolean
@@ -105,6 +107,7 @@ export class Driver {
     this.#sink = sink
     if (ports.log === undefined || persisted === undefined) return
     this.#journal = new Journal(ports.log, persisted, heldBytesMax, {
+      retention: sink.retention,
       onProgress: () => this.#defer(),
       full: isFull => sink.disk?.onFull(isFull),
       stalled: ms => sink.disk?.onStall(ms),

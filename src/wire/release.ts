@@ -14,6 +14,9 @@ interface Numbered {
 
 const releaseOf = ({ release }: Numbered): number => release || UNNUMBERED
 
+/** The number of the release with that version of the package. */
+export const releaseIn = (version: string): number => Number(version.split('.')[1]) || UNNUMBERED
+
 /** Whether the sender of an invitation, a profile or a Byzantine status runs a release before the previous one. */
 export const isOutdated = (sender: Numbered): boolean => releaseOf(sender) < PREVIOUS_RELEASE
 

@@ -1,16 +1,8 @@
 import type { Message } from 'tutti'
 import { PatternTree, TOPIC_PATTERNS } from '../../base/pattern-tree.js'
-import { unpackFirst } from '../../services/msgpack/index.js'
+import { type Headed, TOPICS_MAX, TopicCache } from '../../services/machines/topic-cache.js'
 import type { TopicSubscription } from './subscription.js'
 import type { SizedSubscriber } from './types.js'
-
-/** MessagePack's codes for an array of two, and for strings whose length is in the code or in the next byte. */
-const PAIR = 0x92
-const FIXSTR = 0xa0
-const STR_8 = 0xd9
-
-/** The route cache is cleared when it reaches this many topics. */
-const ROUTES_MAX = 65_536
 
 const NONE: readonly never[] = []
 
@@ -21,12 +13,7 @@ export interface Route {
   readonly subscriptions: readonly TopicSubscription[]
 }
 
-export interface PackedRoute extends Route {
-  /**
-   * The bytes of a message that precede its value, as Latin-1. A short string fits in one cache line, whereas a typed
-   * array takes several.
-   */
-  readonly head: string
+export interface PackedRoute extends Route, Headed {
   /** Number of subscribers and subscriptions. */
   readonly readers: number
 }
@@ -39,7 +26,10 @@ export class Routes {
   readonly #subscribers = new Map<unknown, Set<SizedSubscriber>>()
   readonly #patterns = new PatternTree<TopicSubscription>(TOPIC_PATTERNS)
   readonly #byTopic = new Map<unknown, Route>()
-  readonly #byHash = new Map<number, PackedRoute>()
+  readonly #byBytes = new TopicCache((topic, head): PackedRoute => {
+    const { subscribers, subscriptions } = this.of(topic)
+    return { topic, subscribers, subscriptions, head, readers: subscribers.length + subscriptions.length }
+  })
   #lastList: readonly TopicSubscription[] = NONE
 
   get hasSubscribers(): boolean {
@@ -79,7 +69,7 @@ export class Routes {
     const subscriptions = typeof topic === 'string' ? this.#patterns.match(topic) : []
     const subscribers = this.#subscribers.get(topic)
     route = { topic, subscribers: subscribers ? [...subscribers] : NONE, subscriptions: this.#shared(subscriptions) }
-    if (this.#byTopic.size >= ROUTES_MAX) this.#forget()
+    if (this.#byTopic.size >= TOPICS_MAX) this.#forget()
     this.#byTopic.set(topic, route)
     return route
   }
@@ -88,28 +78,8 @@ export class Routes {
    * Returns the route of a message `[topic, value]`.
    * @throws Error if the message is malformed
    */
-  ofMessage(message: Message): PackedRoute {
-    const { block, start } = message
-    if (message.length < 3 || block[start] !== PAIR) throw new RangeError('this is not a message of a bus')
-    const code = block[start + 1]
-    const isShort = code >= FIXSTR && code < FIXSTR + 32
-    const end = isShort ? 2 + code - FIXSTR : code === STR_8 ? 3 + block[start + 2] : message.length
-    if (end >= message.length) return this.#decode(message)
-    let hash = 0
-    for (let i = 1; i < end; i++) hash = (Math.imul(hash, 131) + block[start + i]) & 0x3fffffff
-    const known = this.#byHash.get(hash)
-    if (known !== undefined && beginsWith(message, known.head)) return known
-    const route = this.#decode(message)
-    if (this.#byHash.size >= ROUTES_MAX) this.#forget()
-    this.#byHash.set(hash, route)
-    return route
-  }
-
-  #decode({ data }: Message): PackedRoute {
-    const [topic, size] = unpackFirst(data.subarray(1))
-    const { subscribers, subscriptions } = this.of(topic)
-    const readers = subscribers.length + subscriptions.length
-    return { topic, subscribers, subscriptions, head: data.toString('latin1', 0, 1 + size), readers }
+  ofMessage({ block, start, length }: Message): PackedRoute {
+    return this.#byBytes.of(block, start, length)
   }
 
   /**
@@ -125,12 +95,6 @@ export class Routes {
   #forget(): void {
     this.#lastList = NONE
     this.#byTopic.clear()
-    this.#byHash.clear()
+    this.#byBytes.clear()
   }
-}
-
-function beginsWith({ block, start, length }: Message, head: string): boolean {
-  if (length <= head.length) return false
-  for (let i = 1; i < head.length; i++) if (block[start + i] !== head.charCodeAt(i)) return false
-  return true
 }

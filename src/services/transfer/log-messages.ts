@@ -11,6 +11,8 @@ export type LogRequest =
    * `saved`. The view's tag is needed because a group that was restored from copies uses a view's id again.
    */
   | ['since', lineage: string, view: number, index: number, saved: number, tag: number]
+  /** With the feature FEED, in place of 'since': the joiner has room for that many bytes of kept records. */
+  | ['resume', lineage: string, view: number, index: number, saved: number, tag: number, roomBytes: number]
   /** The joiner has dropped messages that came while it received the log: those after index `after`, up to `upTo`. */
   | ['more', after: number, upTo: number]
 
@@ -19,7 +21,10 @@ export type LogTransferMessage =
   | LogRequest
   /** Precedes 'begin' if the view of a 'since' is not among these, the sender's own. */
   | ['views', views: readonly ViewMark[]]
-  /** The joiner's messages up to index `common` are those of the group. Its log keeps those up to `kept`. */
+  /**
+   * The joiner's messages up to index `common` are those of the group. Its log keeps those up to `kept`.
+   * It comes again if kept records expire on their way.
+   */
   | ['begin', common: number, kept: number]
   /**
    * The sender no longer has the records of the next messages, but it has the state after message `index`. The parts of
@@ -36,6 +41,7 @@ export type LogTransferMessage =
 
 export const FORMAT = new MessageFormat<LogTransferMessage>({
   since: [text, number, number, number, number],
+  resume: [text, number, number, number, number, number],
   more: [number, number],
   views: [listOf(tupleOf(number, number))],
   begin: [number, number],

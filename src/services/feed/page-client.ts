@@ -1,0 +1,197 @@
+import { TuttiError } from '../../base/errors.js'
+import { clause } from '../../base/prose.js'
+import type { MemberReport } from '../../base/types.js'
+import type { MemberContext } from '../../runtime/context.js'
+import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { CONTROL } from '../../runtime/traffic.js'
+import { FEED, hasFeature } from '../../wire/features.js'
+import { RELEASE, releaseIn } from '../../wire/release.js'
+import type { Peer } from '../../wire/view-codec.js'
+import { pack } from '../msgpack/index.js'
+import { cursorError } from './cursor.js'
+import { ANSWER, type Answer, type FeedRequest, LATER, type Selection, type Start } from './messages.js'
+import { type Page, readPage } from './page.js'
+import type { PageServer } from './page-server.js'
+
+const RETRY_MS = 200
+/** A member answers one survey in a second. */
+const SURVEY_MS = 1_100
+/** No view has the tag 0. So the refusal of this start tells how far a log reaches back. */
+const PROBE: Start = ['after', 0, 0]
+const NO_ANSWER = 'a subscription with `from` gets no answer from the servers. Check their disks and their network'
+
+export interface PageQuery {
+  readonly selection: Selection
+  /** Called for each request, because an age grows. */
+  start(): Start
+  /** A durable index. Called for each request too. */
+  upTo(): number
+  isWanted(): boolean
+}
+
+interface OpenRequest {
+  readonly id: number
+  readonly server: string
+  readonly parts: Uint8Array[]
+  readonly answered: PromiseWithResolvers<Answer>
+}
+
+type Refusal = { readonly server: Peer; readonly kind: 'expired' | 'unknown'; readonly index: number }
+
+/** Gets pages from the servers. A member has one open request, so it cannot fill a server's memory or link. */
+export class PageClient {
+  readonly #channel: ServiceChannel
+  readonly #context: MemberContext
+  readonly #own: PageServer
+  #asking: Promise<unknown> = Promise.resolve()
+  #open: OpenRequest | undefined
+  #lastId = 0
+  /** The incarnation of the server that has sent the last page. */
+  #preferred: string | undefined
+  /** By incarnation, while the view has a member of the previous release. */
+  readonly #releases = new Map<string, number>()
+  #surveyedAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(channel: ServiceChannel, context: MemberContext, own: PageServer) {
+    this.#channel = channel
+    this.#context = context
+    this.#own = own
+  }
+
+  /**
+   * Resolves to undefined once the page is no longer wanted.
+   * @throws TuttiError  ERR_TUTTI_CURSOR if no server has the start, ERR_TUTTI_UNSUPPORTED if all are too old
+   */
+  fetch(query: PageQuery): Promise<Page | undefined> {
+    return this.#context.tasks.watch(this.#fetch(query), NO_ANSWER, 'state')
+  }
+
+  onPart(from: string, id: number, part: Uint8Array): void {
+    if (this.#open?.id !== id || this.#open.server !== from) return
+    this.#open.parts.push(part)
+    this.#restartTimeout()
+  }
+
+  onEnd(from: string, id: number): void {
+    if (this.#open?.id !== id || this.#open.server !== from) return
+    const answer = ANSWER.read(Buffer.concat(this.#open.parts))
+    if (answer === null) this.#channel.countMalformed()
+    this.#settle(answer ?? LATER)
+  }
+
+  onView(): void {
+    const context = this.#context
+    for (const each of this.#releases.keys()) if (context.member(each) === undefined) this.#releases.delete(each)
+    if (this.#open !== undefined && context.member(this.#open.server) === undefined) this.giveUp()
+  }
+
+  onReport({ incarnation, version }: MemberReport): void {
+    if (this.#context.member(incarnation) !== undefined) this.#releases.set(incarnation, releaseIn(version))
+  }
+
+  /** No answer to the open request will come. */
+  readonly giveUp = (): void => this.#settle(LATER)
+
+  /** Servers keep different amounts, so a start is gone only if all of them say so. */
+  async #fetch(query: PageQuery): Promise<Page | undefined> {
+    while (query.isWanted()) {
+      const start = query.start()
+      const [servers, unidentified] = this.#servers()
+      const refusals: Refusal[] = []
+      for (const server of servers) {
+        const answer = await this.#ask(server, query, start[0] === 'oldest' ? PROBE : undefined)
+        if (!query.isWanted()) return undefined
+        const page = this.#pageIn(answer, server)
+        if (page !== undefined) return page
+        if (answer[0] === 'expired' || answer[0] === 'unknown')
+          refusals.push({ server, kind: answer[0], index: answer[1] })
+      }
+      if (start[0] === 'oldest' && refusals.length > 0 && unidentified === 0) {
+        const { server } = refusals.reduce((best, each) => (each.index < best.index ? each : best))
+        const page = this.#pageIn(await this.#ask(server, query), server)
+        if (page !== undefined) return page
+      } else if (refusals.length > 0 && refusals.length === servers.length + unidentified) {
+        const isExpired = refusals.every(({ kind }) => kind === 'expired')
+        throw cursorError(
+          start,
+          isExpired,
+          servers.map(({ name }) => name),
+        )
+      }
+      await new Promise<void>(resolve => this.#context.driver.after(RETRY_MS, resolve))
+    }
+    return undefined
+  }
+
+  #pageIn(answer: Answer, { incarnation }: Peer): Page | undefined {
+    if (answer[0] !== 'page') return undefined
+    const page = readPage(answer)
+    if (page === undefined) this.#channel.countMalformed()
+    else this.#preferred = incarnation
+    return page
+  }
+
+  /**
+   * The servers that can answer, in the order in which to ask them, and the number of those whose release is unknown.
+   * Members begin at different ones, and spare the first, which orders the messages.
+   */
+  #servers(): [servers: Peer[], unidentified: number] {
+    const { latestView, rank, engine, clock, driver } = this.#context
+    if (latestView === null) return [[], 0]
+    const [first, ...others] = latestView.members.filter(({ hasLog }) => hasLog)
+    const at = Math.max(0, rank) % (others.length || 1)
+    const all = first === undefined ? [] : [...others.slice(at), ...others.slice(0, at), first]
+    const self = engine.self.incarnation
+    const releaseOf = ({ incarnation }: Peer): number | undefined =>
+      incarnation === self || hasFeature(latestView, FEED) ? RELEASE : this.#releases.get(incarnation)
+    const unidentified = all.filter(server => releaseOf(server) === undefined).length
+    if (unidentified > 0 && clock.now() - this.#surveyedAtMs >= SURVEY_MS) {
+      this.#surveyedAtMs = clock.now()
+      driver.survey()
+    }
+    const servers = all.filter(server => (releaseOf(server) ?? 0) >= RELEASE)
+    if (all.length > 0 && servers.length + unidentified === 0) throw needsUpgrade(all)
+    const merit = ({ incarnation }: Peer): number =>
+      incarnation === self ? 2 : Number(incarnation === this.#preferred && incarnation !== first.incarnation)
+    return [servers.sort((a, b) => merit(b) - merit(a)), unidentified]
+  }
+
+  #ask({ incarnation: server }: Peer, query: PageQuery, start?: Start): Promise<Answer> {
+    const answer = this.#asking.then(() => {
+      if (!query.isWanted()) return LATER
+      const request: FeedRequest = ['read', ++this.#lastId, start ?? query.start(), query.upTo(), query.selection]
+      const open: OpenRequest = { id: request[1], server, parts: [], answered: Promise.withResolvers() }
+      const settle = (answer: Answer): void => void (this.#open === open && this.#settle(answer))
+      this.#open = open
+      this.#restartTimeout()
+      if (server === this.#context.engine.self.incarnation) void this.#own.answer(request).then(settle)
+      else
+        this.#channel.tell(server, pack(request), CONTROL).catch(error => {
+          this.#context.onSendError(error)
+          settle(LATER)
+        })
+      return open.answered.promise
+    })
+    this.#asking = answer
+    return answer
+  }
+
+  #restartTimeout(): void {
+    const { driver, latestView } = this.#context
+    driver.cancel(this.giveUp)
+    driver.after(latestView?.failureTimeoutMs ?? RETRY_MS, this.giveUp)
+  }
+
+  #settle(answer: Answer): void {
+    if (this.#open === undefined) return
+    this.#context.driver.cancel(this.giveUp)
+    this.#open.answered.resolve(answer)
+    this.#open = undefined
+  }
+}
+
+function needsUpgrade(servers: readonly Peer[]): TuttiError {
+  const names = servers.map(({ name }) => name).sort()
+  const problem = `\`from\` needs tutti 0.${RELEASE} at a member with a log, but ${clause(names, 'runs', 'run')} an older release`
+  return new TuttiError('ERR_TUTTI_UNSUPPORTED', `${problem}. Upgrade one of them`)
+}
