@@ -76,7 +76,7 @@ export class Keeper {
       await this.#change(async () => {
         await this.#measure()
         const index = this.#index.of(segment)
-        if (index.spans.length === 0 || segment.bytes > this.bytesMax) return this.#onTooLarge(segment)
+        if (index === undefined || segment.bytes > this.bytesMax) return this.#onTooLarge(segment)
         if (!this.#index.followsKept) this.kept.drop(this.kept.files.length)
         const onMoved = (): void => {
           isKept = true
@@ -156,7 +156,7 @@ export class Keeper {
 
   async #expire(): Promise<void> {
     const { kept } = this
-    if (!this.#index.followsKept && !this.#index.isStaged) kept.drop(kept.files.length)
+    if (!this.#index.followsKept) kept.drop(kept.files.length)
     while (kept.files.length > 0) {
       const [file] = kept.files
       try {

@@ -12,6 +12,8 @@ const BLOCK_BYTES = 65_536
 export class Tail {
   /** It has every selected message with a higher index, unless that was taken. */
   after: number
+  /** The first value of `after`. */
+  readonly began: number
   readonly #selector: Selector
   readonly #sizeMax: number
   readonly #entries = new Fifo<Entry>()
@@ -21,7 +23,7 @@ export class Tail {
 
   constructor(selector: Selector, after: number, sizeMax: number) {
     this.#selector = selector
-    this.after = after
+    this.after = this.began = after
     this.#sizeMax = sizeMax
   }
 

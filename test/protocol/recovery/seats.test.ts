@@ -246,7 +246,7 @@ test('a log that has promised a failed restart joins in a higher era (S3)', { ta
 describe('a log that must be replaced (S5)', () => {
   /** Only a and b have 'one', and a has trimmed the messages that follow b's last one. Both have lost power. */
   async function trimPastB(laterMessages = 30): Promise<string[]> {
-    const [a, , c] = await world.found()
+    const [a, , c] = await world.found(undefined, { log: { dir: 'log', sync: 'never', keepBytes: 0 } })
     await world.until(c.group.leave())
     await world.write(a, 'one')
     world.stall('write', 'b')
