@@ -213,7 +213,7 @@ test('a start reads only the end of the last kept file', async () => {
   for (const name of model.keptFiles) {
     const file = model.host.disk.files.get(name)
     const read = file.read.bind(file)
-    file.read = (at, length) => (touched.add(`${name} ${at > 3_000}`), read(at, length))
+    file.read = (at, length) => touched.add(`${name} ${at > 3_000}`) && read(at, length)
   }
   model.host.disk.crash()
   await model.host.until(model.host.open({}))

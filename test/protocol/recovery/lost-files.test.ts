@@ -212,6 +212,8 @@ test('a server keeps its place in the group, and can give its log to a new disk'
   shop.kill('c')
   shop.erase('c')
   await shop.until(shop.boot('c'))
+  // The seat has moved once the view is on disk.
+  await shop.run(200)
   shop.kill('abc')
   await shop.until(shop.boot('bc'))
   expect((await shop.until(ReplicatedMap.open(shop.groups.c, 'stock'))).get('apples')).toBe(1)

@@ -8,7 +8,7 @@ import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 
 allowWarnings(...FAULT_WARNINGS)
 
-const log = { dir: 'log', checkpointBytes: 3_000 }
+const log = { dir: 'log', checkpointBytes: 3_000, keepBytes: 0 }
 const gap = (remedy: string) => ({ code: 'ERR_TUTTI_REPLAY_INCOMPLETE', message: expect.stringContaining(remedy) })
 
 async function count(world: LoggedWorld, application: Application): Promise<void> {
