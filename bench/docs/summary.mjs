@@ -13,6 +13,8 @@ const LINKS = {
   files: '#large-files',
   'feed-cost': `${MAIN_PAGE}#the-cost-of-a-modest-feed`,
   outages: '#outages',
+  history: '#catching-up',
+  'history-live': '#live-consumers-that-can-resume',
 }
 
 /** For each workload: section, column, what that column measures, the row of tutti, and the other systems' rows. */
@@ -20,6 +22,12 @@ const LINKS = {
 const WORKLOADS = {
   'Fan-out to eight subscribers':
     ['fan-out', 'eight', 'rate', /^tutti/, { NATS: /^NATS/ }],
+  'Eight live consumers that can resume':
+    ['history-live', 'perSecond', 'rate', /^tutti/, { JetStream: /^JetStream[^,]*$/, 'JetStream, placed by hand': /by hand$/ }],
+  'Catching up on 1 GiB':
+    ['history', 'allPerSecond', 'rate', /^tutti, 1,074/, { JetStream: /^JetStream.*1,074/ }],
+  'Catching up on 1 GiB, of which 1 % matches':
+    ['history', 'fewPerSecond', 'rate', /^tutti, 1,074/, { JetStream: /^JetStream.*1,074/ }],
   'Durable writes, 300 in flight':
     ['stores', 'writesPerSecond', 'rate', /^tutti with logs/, { etcd: /^etcd/ }],
   'Writes to memory, 300 in flight':

@@ -1,0 +1,43 @@
+// @module-tag slow
+
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { expect, test } from 'vitest'
+import { whyNoShapedLinks } from '../../bench/harness/namespaces/availability.js'
+import { has } from '../../bench/peers/packages.mjs'
+
+const hasLinks = whyNoShapedLinks() === undefined
+
+/** The label of each row, and whether each of its figures is positive. */
+async function rowsOf(...args: string[]): Promise<[string, boolean[]][]> {
+  const { stdout } = await promisify(execFile)(process.execPath, ['bench/history/run.mjs', '--rounds', '1', ...args])
+  return [...stdout.matchAll(/^(.*?): (.*)$/gm)].map(([, label, figures]) => [
+    label.replace(/\d+\.\d+\.\d+/, 'VERSION'),
+    figures.split('; ').map(figure => Number.parseFloat(figure) > 0),
+  ])
+}
+
+for (const [system, label, liveLabels] of [
+  ['tutti', 'tutti', ['tutti']],
+  ['jetstream', 'JetStream VERSION', ['JetStream VERSION', 'JetStream VERSION, consumers placed by hand']],
+] as const) {
+  const isInstalled = system === 'tutti' || has('nats-server')
+
+  test.runIf(isInstalled && process.platform === 'linux')(
+    `the benchmark of history measures catching up with ${system}`,
+    { timeout: 120_000 },
+    async () => {
+      const rows = await rowsOf('past', '--only', system, '--log-megabytes', '1', '--message-bytes', '500')
+      expect(rows).toEqual([[`${label}, 1 MB`, Array(7).fill(true)]])
+    },
+  )
+
+  test.runIf(isInstalled && hasLinks)(
+    `the benchmark of history measures live consumers of ${system}`,
+    { timeout: 120_000 },
+    async () => {
+      const short = ['--consumers', '2', '--seconds', '0.1', '--warm-up-seconds', '0.01']
+      expect(await rowsOf('live', '--only', system, ...short)).toEqual(liveLabels.map(each => [each, [true, true]]))
+    },
+  )
+}
