@@ -2,12 +2,20 @@
 import { whyNoShapedLinks } from '../../build/bench/harness/namespaces/availability.js'
 import { Lan } from '../../build/bench/harness/namespaces/lan.js'
 import { measureShuffled } from '../../build/bench/harness/shuffled.js'
+import { PLATEAU_SECONDS } from '../../build/bench/harness/throughput.js'
 import { labelOf } from '../stores/stores.mjs'
 import { Deployment, SERVER_NAMES } from './deployment.mjs'
 import { ALL } from './messages.mjs'
 import { SYSTEMS } from './systems.mjs'
 
-export const SETTINGS = { consumers: 8, mbit: 50, seconds: 3, warmUpSeconds: 4, messageBytes: 1_000, inFlight: 300 }
+export const SETTINGS = {
+  consumers: 8,
+  mbit: 50,
+  seconds: 3,
+  warmUpSeconds: PLATEAU_SECONDS,
+  messageBytes: 1_000,
+  inFlight: 1_000,
+}
 
 export const COLUMNS = { perSecond: 'messages/s at the slowest consumer', linkPercent: '% of the link' }
 

@@ -10,7 +10,7 @@ const hasLinks = whyNoShapedLinks() === undefined
 
 /** The label of each row, and whether each of its figures is positive. */
 async function rowsOf(...args: string[]): Promise<[string, boolean[]][]> {
-  const { stdout } = await promisify(execFile)(process.execPath, ['bench/history/run.mjs', '--rounds', '1', ...args])
+  const { stdout } = await promisify(execFile)(process.execPath, ['bench/history/run.mjs', ...args])
   return [...stdout.matchAll(/^(.*?): (.*)$/gm)].map(([, label, figures]) => [
     label.replace(/\d+\.\d+\.\d+/, 'VERSION'),
     figures.split('; ').map(figure => Number.parseFloat(figure) > 0),
@@ -27,8 +27,10 @@ for (const [system, label, liveLabels] of [
     `the benchmark of history measures catching up with ${system}`,
     { timeout: 120_000 },
     async () => {
-      const rows = await rowsOf('past', '--only', system, '--log-megabytes', '1', '--message-bytes', '500')
-      expect(rows).toEqual([[`${label}, 1 MB`, Array(7).fill(true)]])
+      // The second round reads after the restart of a server.
+      const small = ['--rounds', '2', '--log-megabytes', '1', '--message-bytes', '500']
+      const row = [`${label}, 1 MB`, Array(7).fill(true)]
+      expect(await rowsOf('past', '--only', system, ...small)).toEqual([row, row])
     },
   )
 
@@ -36,7 +38,7 @@ for (const [system, label, liveLabels] of [
     `the benchmark of history measures live consumers of ${system}`,
     { timeout: 120_000 },
     async () => {
-      const short = ['--consumers', '2', '--seconds', '0.1', '--warm-up-seconds', '0.01']
+      const short = ['--rounds', '1', '--consumers', '2', '--seconds', '0.1', '--warm-up-seconds', '0.01']
       expect(await rowsOf('live', '--only', system, ...short)).toEqual(liveLabels.map(each => [each, [true, true]]))
     },
   )
