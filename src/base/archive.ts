@@ -85,7 +85,8 @@ export interface LogArchive {
   keptBytesAfter(index: number): Promise<number>
   /**
    * Begins with the passage that has the message after that index, or with the oldest one. Passages may be missing
-   * at the beginning and in the middle, if they have expired.
+   * at the beginning and in the middle, if they have expired. The bodies of a passage are valid until the next one
+   * is requested.
    */
   read(index: number): AsyncIterable<Passage>
 }

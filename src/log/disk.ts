@@ -13,8 +13,11 @@ export interface Disk {
   list(folder?: string): Promise<readonly DiskEntry[]>
   /** The names of the folders, from the oldest to the newest. A link is no folder. */
   folders(): Promise<readonly string[]>
-  /** Reads `length` bytes at offset `at`, or fewer at the end of the file. The memory is not used again. */
-  read(name: string, at: number, length: number): Promise<Uint8Array>
+  /**
+   * Reads `length` bytes at offset `at`, or fewer at the end of the file. The memory is not used again.
+   * @param into  the caller's own memory for the result. Such a read runs beside the other calls, and delays no write
+   */
+  read(name: string, at: number, length: number, into?: Uint8Array): Promise<Uint8Array>
   /** Opens a file for writing, creates it if necessary, and cuts it to a length of at most `bytes`. */
   open(name: string, bytes: number): Promise<DiskFile>
   /** @param to  may lie in a folder, which is created if necessary */

@@ -178,14 +178,14 @@ export class SegmentFiles {
   }
 
   /** Reads from a segment, which may get its new name meanwhile. */
-  async read(segment: Segment, at: number, length: number): Promise<Uint8Array> {
+  async read(segment: Segment, at: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
     const { name } = segment
     try {
-      return await this.#disk.read(name, at, length)
+      return await this.#disk.read(name, at, length, into)
     } catch (error) {
       if (isGone(error) && hasFormerName(name)) await this.#idle
       if (segment.name === name) throw error
-      return this.#disk.read(segment.name, at, length)
+      return this.#disk.read(segment.name, at, length, into)
     }
   }
 

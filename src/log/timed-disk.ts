@@ -38,7 +38,9 @@ export class TimedDisk implements Disk {
     return this.time(this.#disk.folders())
   }
 
-  read(name: string, at: number, length: number): Promise<Uint8Array> {
+  read(name: string, at: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
+    // It may wait behind the application's jobs, which says nothing about the disk.
+    if (into !== undefined) return this.#disk.read(name, at, length, into)
     return this.time(this.#disk.read(name, at, length))
   }
 

@@ -208,8 +208,12 @@ class Mount implements Disk {
     return this.#call(() => [...new Set([...this.#disk.files.keys()].flatMap(path => path.split('/').slice(0, -1)))])
   }
 
-  read(name: string, at: number, length: number): Promise<Uint8Array> {
-    return this.#call(() => this.#file(name).read(at, length))
+  read(name: string, at: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
+    return this.#call(() => {
+      const bytes = this.#file(name).read(at, length)
+      into?.set(bytes)
+      return into?.subarray(0, bytes.length) ?? bytes
+    })
   }
 
   open(name: string, bytes: number): Promise<DiskFile> {

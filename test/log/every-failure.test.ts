@@ -27,7 +27,7 @@ function faulty(disk: Disk, code: Code, fails: (call: string) => boolean): Disk 
     }
     return { write: guard(file, 'write', writeHalf), sync: guard(file, 'sync'), close: () => file.close() }
   }
-  const calls = ['list', 'read', 'rename', 'remove', 'sync'].map(call => [call, guard(disk, call)])
+  const calls = ['list', 'read', 'size', 'rename', 'remove', 'sync'].map(call => [call, guard(disk, call)])
   return { ...Object.fromEntries(calls), path: disk.path, open, release: () => disk.release() }
 }
 

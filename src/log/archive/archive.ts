@@ -1,5 +1,7 @@
 import type { Extent, LogArchive, Passage, Position } from '../../base/archive.js'
+import { NOTHING } from '../../base/async.js'
 import { type Disk, isDamage, isUnreadable } from '../disk.js'
+import { ReusedMemory } from '../reused-memory.js'
 import type { Segment } from '../scan.js'
 import type { Keeper } from './keeper.js'
 import { damagedKept, type KeptFile, keptPath } from './kept-file.js'
@@ -10,7 +12,7 @@ import type { SegmentSpan, SpanIndex } from './span-index.js'
 export interface ArchivedLog {
   readonly disk: Disk
   readonly salt: number
-  readSegment(segment: Segment, at: number, length: number): Promise<Uint8Array>
+  readSegment(segment: Segment, at: number, length: number, into: Uint8Array): Promise<Uint8Array>
   /** Returns the error for a segment that the log needs and cannot read. @param error  undefined: it is damaged */
   onUnreadable(segment: Segment, offset: number, error?: unknown): unknown
 }
@@ -19,11 +21,22 @@ export interface ArchivedLog {
 type Found =
   { readonly span: SegmentSpan; readonly file?: undefined } | { readonly span: Span; readonly file: KeptFile }
 
+/** The outcome of reading a span. */
+interface Blocks {
+  readonly found: Found
+  /** As it was when the read began. */
+  readonly span: Span
+  readonly memory: Buffer
+  readonly bytes?: Uint8Array
+  readonly failure?: unknown
+}
+
 /** Reads the history in the kept files and the segments. A search reads the index of only a few files. */
 export class Archive implements LogArchive {
   readonly #log: ArchivedLog
   readonly #index: SpanIndex
   readonly #keeper: Keeper
+  readonly #memory = new ReusedMemory()
 
   constructor(log: ArchivedLog, index: SpanIndex, keeper: Keeper) {
     this.#log = log
@@ -77,14 +90,28 @@ export class Archive implements LogArchive {
   }
 
   async *read(index: number): AsyncGenerator<Passage> {
+    const read = async (number: number): Promise<Blocks | undefined> => {
+      const found = await this.#findFrom(number)
+      return found && this.#readBlocks(found)
+    }
     let next = (await this.#findLast(({ after }) => after <= index))?.span.first ?? 0
-    for (;;) {
-      const found = await this.#findFrom(next)
-      if (found === undefined) return
-      const passage = await this.#load(found)
-      if (passage === undefined) continue
-      next = found.span.first + 1
-      yield passage
+    let ahead: Promise<Blocks | undefined> | undefined
+    for (let count = 0; ; count++) {
+      const blocks = await (ahead ?? read(next))
+      if (blocks === undefined) return
+      // Many readers want only one passage. If a reader never gets to the next one, its error is no matter.
+      ahead = count > 0 ? read(blocks.span.first + 1) : undefined
+      ahead?.catch(NOTHING)
+      try {
+        const passage = await this.#passageIn(blocks)
+        if (passage === undefined) ahead = undefined
+        else {
+          next = blocks.span.first + 1
+          yield passage
+        }
+      } finally {
+        this.#memory.give(blocks.memory)
+      }
     }
   }
 
@@ -92,11 +119,13 @@ export class Archive implements LogArchive {
     return index >= (this.extent?.index ?? Number.POSITIVE_INFINITY) ? index : undefined
   }
 
+  /** The bodies in the passage are no longer valid. */
   async #readLast(isBefore: (span: Span) => boolean): Promise<[Span, Passage] | undefined> {
     for (;;) {
       const found = await this.#findLast(isBefore)
       if (found === undefined) return undefined
-      const passage = await this.#load(found)
+      const blocks = await this.#readBlocks(found)
+      const passage = await this.#passageIn(blocks).finally(() => this.#memory.give(blocks.memory))
       if (passage !== undefined) return [found.span, passage]
     }
   }
@@ -143,28 +172,29 @@ export class Archive implements LogArchive {
     }
   }
 
-  /** Undefined if the span has moved or expired. */
-  async #load({ span, file }: Found): Promise<Passage | undefined> {
+  async #readBlocks(found: Found): Promise<Blocks> {
     const log = this.#log
     // The last span grows during the read.
-    const fixed = { ...span }
-    if (file !== undefined) {
-      try {
-        const passage = passageOf(fixed, await log.disk.read(keptPath(file.upTo), span.offset, span.bytes), log.salt)
-        return passage ?? this.#giveUp(file, damagedKept(log.disk, file))
-      } catch (error) {
-        return this.#giveUp(file, error)
-      }
-    }
-    let failure: unknown
-    try {
-      const passage = passageOf(fixed, await log.readSegment(span.segment, fixed.offset, fixed.bytes), log.salt)
-      if (passage !== undefined) return passage
-    } catch (error) {
-      failure = error
-    }
+    const span = { ...found.span }
+    const memory = this.#memory.take(span.bytes)
+    const reading =
+      found.file === undefined
+        ? log.readSegment(found.span.segment, span.offset, span.bytes, memory)
+        : log.disk.read(keptPath(found.file.upTo), span.offset, span.bytes, memory)
+    return reading.then(
+      bytes => ({ found, span, memory, bytes }),
+      failure => ({ found, span, memory, failure }),
+    )
+  }
+
+  /** Undefined if the span has moved or expired. */
+  async #passageIn({ found, span, bytes, failure }: Blocks): Promise<Passage | undefined> {
+    const log = this.#log
+    const passage = bytes && passageOf(span, bytes, log.salt)
+    if (passage !== undefined) return passage
+    if (found.file !== undefined) return this.#giveUp(found.file, failure ?? damagedKept(log.disk, found.file))
     await this.#keeper.idle
-    if (this.#index.spans.includes(span)) throw log.onUnreadable(span.segment, span.offset, failure)
+    if (this.#index.spans.includes(found.span)) throw log.onUnreadable(found.span.segment, span.offset, failure)
     return undefined
   }
 

@@ -1,5 +1,5 @@
 import { constants } from 'node:fs'
-import { realpath } from 'node:fs/promises'
+import { open, realpath } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { TuttiError } from '../../base/errors.js'
 import { type Disk, type DiskEntry, type DiskFile, isGone, logError } from '../../log/disk.js'
@@ -106,7 +106,8 @@ class FileDisk implements Disk {
     }
   }
 
-  async read(name: string, at: number, length: number): Promise<Uint8Array> {
+  async read(name: string, at: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
+    if (into !== undefined) return readInto(join(this.path, name), at, into.subarray(0, length))
     const fd = await this.#calls.call('open', join(this.path, name), constants.O_RDONLY)
     try {
       const parts: Buffer[] = []
@@ -199,6 +200,19 @@ class FileDisk implements Disk {
       if (isGone(error)) return undefined
       throw error
     }
+  }
+}
+
+/** Uses Node's thread pool. */
+async function readInto(path: string, at: number, into: Uint8Array): Promise<Uint8Array> {
+  const file = await open(path, 'r')
+  try {
+    let filled = 0
+    for (let read = 1; read > 0 && filled < into.length; filled += read)
+      read = (await file.read(into, filled, into.length - filled, at + filled)).bytesRead
+    return into.subarray(0, filled)
+  } finally {
+    await file.close()
   }
 }
 

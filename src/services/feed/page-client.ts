@@ -1,3 +1,4 @@
+import { NOTHING } from '../../base/async.js'
 import { TuttiError } from '../../base/errors.js'
 import { clause } from '../../base/prose.js'
 import type { MemberReport } from '../../base/types.js'
@@ -9,7 +10,7 @@ import { RELEASE, releaseIn } from '../../wire/release.js'
 import type { Peer } from '../../wire/view-codec.js'
 import { pack } from '../msgpack/index.js'
 import { cursorError } from './cursor.js'
-import { ANSWER, type Answer, type FeedRequest, LATER, type Selection, type Start } from './messages.js'
+import { ANSWER, type FeedRequest, NO_REPLY, type Reply, type Selection, type Start } from './messages.js'
 import { type Page, readPage } from './page.js'
 import type { PageServer } from './page-server.js'
 
@@ -33,7 +34,7 @@ interface OpenRequest {
   readonly id: number
   readonly server: string
   readonly parts: Uint8Array[]
-  readonly answered: PromiseWithResolvers<Answer>
+  readonly answered: PromiseWithResolvers<Reply>
 }
 
 type Refusal = { readonly server: Peer; readonly kind: 'expired' | 'unknown'; readonly index: number }
@@ -72,11 +73,12 @@ export class PageClient {
     this.#restartTimeout()
   }
 
-  onEnd(from: string, id: number): void {
+  onEnd(from: string, id: number, runsBytes: number): void {
     if (this.#open?.id !== id || this.#open.server !== from) return
-    const answer = ANSWER.read(Buffer.concat(this.#open.parts))
+    const bytes = Buffer.concat(this.#open.parts)
+    const answer = ANSWER.read(bytes.subarray(runsBytes))
     if (answer === null) this.#channel.countMalformed()
-    this.#settle(answer ?? LATER)
+    this.#settle(answer === null ? NO_REPLY : { answer, runs: bytes.subarray(0, runsBytes) })
   }
 
   onView(): void {
@@ -90,7 +92,7 @@ export class PageClient {
   }
 
   /** No answer to the open request will come. */
-  readonly giveUp = (): void => this.#settle(LATER)
+  readonly giveUp = (): void => this.#settle(NO_REPLY)
 
   /** Servers keep different amounts, so a start is gone only if all of them say so. */
   async #fetch(query: PageQuery): Promise<Page | undefined> {
@@ -99,10 +101,11 @@ export class PageClient {
       const [servers, unidentified] = this.#servers()
       const refusals: Refusal[] = []
       for (const server of servers) {
-        const answer = await this.#ask(server, query, start[0] === 'oldest' ? PROBE : undefined)
+        const reply = await this.#ask(server, query, start[0] === 'oldest' ? PROBE : undefined)
         if (!query.isWanted()) return undefined
-        const page = this.#pageIn(answer, server)
+        const page = this.#pageIn(reply, server)
         if (page !== undefined) return page
+        const { answer } = reply
         if (answer[0] === 'expired' || answer[0] === 'unknown')
           refusals.push({ server, kind: answer[0], index: answer[1] })
       }
@@ -123,9 +126,9 @@ export class PageClient {
     return undefined
   }
 
-  #pageIn(answer: Answer, { incarnation }: Peer): Page | undefined {
+  #pageIn({ answer, runs }: Reply, { incarnation }: Peer): Page | undefined {
     if (answer[0] !== 'page') return undefined
-    const page = readPage(answer)
+    const page = readPage(answer, runs)
     if (page === undefined) this.#channel.countMalformed()
     else this.#preferred = incarnation
     return page
@@ -156,24 +159,24 @@ export class PageClient {
     return [servers.sort((a, b) => merit(b) - merit(a)), unidentified]
   }
 
-  #ask({ incarnation: server }: Peer, query: PageQuery, start?: Start): Promise<Answer> {
-    const answer = this.#asking.then(() => {
-      if (!query.isWanted()) return LATER
+  #ask({ incarnation: server }: Peer, query: PageQuery, start?: Start): Promise<Reply> {
+    const reply = this.#asking.then(() => {
+      if (!query.isWanted()) return NO_REPLY
       const request: FeedRequest = ['read', ++this.#lastId, start ?? query.start(), query.upTo(), query.selection]
       const open: OpenRequest = { id: request[1], server, parts: [], answered: Promise.withResolvers() }
-      const settle = (answer: Answer): void => void (this.#open === open && this.#settle(answer))
+      const settle = (reply: Reply): void => void (this.#open === open && this.#settle(reply))
       this.#open = open
       this.#restartTimeout()
-      if (server === this.#context.engine.self.incarnation) void this.#own.answer(request).then(settle)
+      if (server === this.#context.engine.self.incarnation) void this.#own.reply(request).then(settle)
       else
         this.#channel.tell(server, pack(request), CONTROL).catch(error => {
           this.#context.onSendError(error)
-          settle(LATER)
+          settle(NO_REPLY)
         })
       return open.answered.promise
     })
-    this.#asking = answer
-    return answer
+    this.#asking = reply.then(NOTHING)
+    return reply
   }
 
   #restartTimeout(): void {
@@ -182,10 +185,10 @@ export class PageClient {
     driver.after(latestView?.failureTimeoutMs ?? RETRY_MS, this.giveUp)
   }
 
-  #settle(answer: Answer): void {
+  #settle(reply: Reply): void {
     if (this.#open === undefined) return
     this.#context.driver.cancel(this.giveUp)
-    this.#open.answered.resolve(answer)
+    this.#open.answered.resolve(reply)
     this.#open = undefined
   }
 }

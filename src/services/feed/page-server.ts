@@ -1,11 +1,14 @@
 import { isDamage } from '../../log/disk.js'
+import { ReusedMemory } from '../../log/reused-memory.js'
 import { timeRecord } from '../../log/time-record.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
-import { chunksOf } from '../chunks.js'
-import { pack } from '../msgpack/index.js'
+import { CONTROL } from '../../runtime/traffic.js'
+import { splitPart } from '../chunks.js'
+import { MESSAGE, pack, withWriter } from '../msgpack/index.js'
 import { type TransferFormat, TransferSender } from '../transfer-sender.js'
-import { type Answer, type FeedRequest, LATER } from './messages.js'
+import { type Answer, type FeedRequest, LATER, NO_REPLY, type Reply } from './messages.js'
+import { PageWriter } from './page.js'
 import { answerFrom } from './page-reader.js'
 
 /** A server notes the time this long after a message, which is thus how exact a start at a time is. */
@@ -20,6 +23,7 @@ export class PageServer {
   /** One page at a time, however many members ask. */
   #reading: Promise<unknown> = Promise.resolve()
   #markedIndex = 0
+  readonly #memory = new ReusedMemory()
 
   constructor(channel: ServiceChannel, context: MemberContext) {
     this.#channel = channel
@@ -33,20 +37,42 @@ export class PageServer {
   }
 
   serve(to: string, request: FeedRequest): void {
-    const [, id] = request
-    const end = (): Uint8Array => pack(['end', id])
+    const page = new PageWriter(this.#memory)
+    this.#answer(request, page)
+      .then(answer => this.#send(to, request[1], answer, page.runs))
+      .catch(this.#context.onSendError)
+      .finally(() => page.release())
+  }
+
+  /** For this member's own readers. */
+  async reply(request: FeedRequest): Promise<Reply> {
+    const page = new PageWriter(this.#memory)
+    const reply = { answer: await this.#answer(request, page), runs: new Uint8Array(page.runs) }
+    page.release()
+    return reply
+  }
+
+  async #send(to: string, id: number, answer: Answer, written: Uint8Array): Promise<void> {
+    const runs = answer[0] === 'page' ? written : NO_REPLY.runs
+    const end = (): Uint8Array => pack(['end', id, runs.length])
     const format: TransferFormat = { part: part => pack(['part', id, part]), end, failure: end }
     const sender = new TransferSender(this.#channel, to, format)
-    this.answer(request)
-      .then(answer => sender.sendAll(chunksOf(pack(answer), this.#context, sender.partBytes())))
-      .catch(this.#context.onSendError)
+    const offer = (part: Uint8Array): boolean =>
+      withWriter(writer => {
+        writer.write(['part', id, part], MESSAGE)
+        return this.#channel.offer(to, writer.view(), CONTROL)
+      })
+    for (const bytes of [runs, pack(answer)])
+      for (const part of splitPart(bytes, sender.partBytes()))
+        if (!offer(part) && !(await sender.send(format.part(part)))) return
+    await sender.send(end())
   }
 
   /** Never rejects. After a failure the reader asks another server. */
-  answer(request: FeedRequest): Promise<Answer> {
+  #answer(request: FeedRequest, page: PageWriter): Promise<Answer> {
     this.isUsed = true
     const answer = this.#reading
-      .then(() => this.#read(request))
+      .then(() => this.#read(request, page))
       .catch(error => {
         // A log reports its damage by itself.
         if (!isDamage(error) && !this.#context.lifecycle.isClosed) this.#context.reporter.alert(error)
@@ -57,7 +83,7 @@ export class PageServer {
   }
 
   /** A log that is not in its view, or not complete, may have messages that the group lacks. */
-  async #read(request: FeedRequest): Promise<Answer> {
+  async #read(request: FeedRequest, page: PageWriter): Promise<Answer> {
     const context = this.#context
     const { journal, stint } = context
     const archive = journal?.port.archive
@@ -65,7 +91,7 @@ export class PageServer {
     const isCurrent = (): boolean => !journal.isIncomplete && !stint.signal.aborted && context.latestView !== null
     if (!isCurrent() || journal.persisted.index < request[3]) return LATER
     await journal.whenWritten(journal.last)
-    const answer = await answerFrom(archive, request, context)
+    const answer = await answerFrom(archive, request, page, context)
     return isCurrent() ? answer : LATER
   }
 

@@ -3,6 +3,7 @@
 //     place of the source u32 · number of messages u32 · index of the first f64 · each message after its length u32
 
 import type { Position } from '../../base/archive.js'
+import type { ReusedMemory } from '../../log/reused-memory.js'
 import { Fifo } from '../../runtime/fifo.js'
 import { readU32, writeU32 } from '../../wire/header.js'
 import type { Answer, Entry, Source } from './messages.js'
@@ -20,15 +21,21 @@ export interface Page {
 
 export class PageWriter {
   bytes = 0
+  readonly #memory: ReusedMemory
+  #buffer: Buffer
   readonly #sources: Source[] = []
   /** By the tag of the view, and the sender's rank in it. */
   readonly #places = new Map<number, number>()
-  readonly #runs: {
-    readonly place: number
-    readonly count: number
-    readonly index: number
-    readonly messages: Uint8Array
-  }[] = []
+
+  constructor(memory: ReusedMemory) {
+    this.#memory = memory
+    this.#buffer = memory.take(0)
+  }
+
+  /** Valid until `release`. */
+  get runs(): Uint8Array {
+    return this.#buffer.subarray(0, this.bytes)
+  }
 
   /** Returns the place of a source, which `create` makes the first time. */
   placeOf(tag: number, rank: number, create: () => Source): number {
@@ -37,26 +44,31 @@ export class PageWriter {
 
   /** @param messages  each after its length */
   add(place: number, index: number, count: number, messages: Uint8Array): void {
-    this.#runs.push({ place, count, index, messages })
+    const at = this.bytes
     this.bytes += RUN_HEAD_BYTES + messages.length
+    if (this.bytes > this.#buffer.length) {
+      const larger = this.#memory.take(this.bytes)
+      this.#buffer.copy(larger, 0, 0, at)
+      this.#buffer = larger
+    }
+    const runs = this.#buffer
+    writeU32(runs, at, place)
+    writeU32(runs, at + 4, count)
+    runs.writeDoubleBE(index, at + 8)
+    runs.set(messages, at + RUN_HEAD_BYTES)
   }
 
   finish({ tag, index }: Position): PageAnswer {
-    const runs = Buffer.allocUnsafe(this.bytes)
-    let at = 0
-    for (const { place, count, index, messages } of this.#runs) {
-      writeU32(runs, at, place)
-      writeU32(runs, at + 4, count)
-      runs.writeDoubleBE(index, at + 8)
-      runs.set(messages, at + RUN_HEAD_BYTES)
-      at += RUN_HEAD_BYTES + messages.length
-    }
-    return ['page', tag, index, this.#sources, runs]
+    return ['page', tag, index, this.#sources]
+  }
+
+  release(): void {
+    this.#memory.give(this.#buffer)
   }
 }
 
 /** Returns undefined if the page is malformed. */
-export function readPage([, tag, last, sources, bytes]: PageAnswer): Page | undefined {
+export function readPage([, tag, last, sources]: PageAnswer, bytes: Uint8Array): Page | undefined {
   const fields = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const entries: Entry[] = []
   let before = 0

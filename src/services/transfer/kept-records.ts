@@ -40,7 +40,8 @@ export async function sendKept(
 function recordOf(entry: ArchiveEntry): LogEntry {
   if (entry.type === 'time') return timeRecord(entry)
   if (entry.type === 'view') return viewRecord(entry)
-  const record = { number: 0, type: RECORD_TYPES.messages, body: entry.body }
+  // The link collects several records before it sends them.
+  const record = { number: 0, type: RECORD_TYPES.messages, body: new Uint8Array(entry.body) }
   const { index, count } = messagesHead(record)
   const valid = entry.last - index + 1
   return { type: record.type, body: [(valid < count ? firstMessagesOf(record, valid) : record).body] }
