@@ -6,6 +6,9 @@ export const STALL_MS = 100
 /** What a loop awaits is rejected after its unread messages have held it up for this time. */
 export const READER_STUCK_MS = 5_000
 
+/** For the warnings about a subscription in a group with logs. */
+export const FROM_ADVICE = 'A subscription with the option `from` misses nothing, and holds nobody up'
+
 /** A loop or a callback of the application that takes buffered messages one at a time. `leave` lets it catch up. */
 export interface Reader extends Pick<UnreadStats, 'kind' | 'subject'> {
   /**

@@ -176,6 +176,27 @@ export type Plaintext = 'send' | 'accept'
 /** How a member with a secret treats unencrypted packets. */
 export type Sealing = Pick<MemberReport, 'sealed' | 'plaintext'>
 
+/** How far back a member's log reaches for subscriptions with `from`. */
+export interface HistoryStats {
+  /** The log has every message with a higher index. */
+  readonly index: number
+  /** About how old the oldest of those messages is. Null if the log does not tell. */
+  readonly ageMs: number | null
+  /** The size of the files that stay only for the history. */
+  readonly keptBytes: number
+}
+
+/** A subscription with `from`. */
+export interface SubscriptionStats {
+  readonly bus: string
+  readonly pattern: string
+  /**
+   * The number of durable messages in the log after its cursor, whether they match or not. Null until a server has found
+   * its start, and while its member is rejoining.
+   */
+  readonly behind: number | null
+}
+
 /** A reader of the application that has unread messages. */
 export interface UnreadStats {
   /** A subscription of a bus, a loop over the group or a channel, or a watcher of a map. */
@@ -258,6 +279,12 @@ export interface MemberReport {
   readonly unread?: readonly UnreadStats[]
   /** As in `Stats`. Absent instead of null. */
   readonly slowSequencer?: SlowSequencer
+  /** As in `Stats`. Absent instead of null. */
+  readonly history?: HistoryStats
+  /** The first entries of `Stats.subscriptions`, with long texts shortened. Absent if there are none. */
+  readonly subscriptions?: readonly SubscriptionStats[]
+  /** The number of further entries, which do not fit into the report. Absent if there are none. */
+  readonly subscriptionsOmitted?: number
   /** Present in a Byzantine group. */
   readonly health?: Health
   /**
@@ -393,6 +420,10 @@ export interface Stats extends Sending {
   lagMs: Record<string, number>
   /** This member's readers that have had unread messages for a second or longer, the longest first. */
   unread: UnreadStats[]
+  /** This member's subscriptions with `from`, the one that is furthest behind first. */
+  subscriptions: SubscriptionStats[]
+  /** Null without a log, and in a Byzantine group. */
+  history: HistoryStats | null
   /** Null unless this member has found that the sequencer delays the writes. */
   slowSequencer: SlowSequencer | null
   /** The fault of the disk that holds this member's log. Null if the disk works, or there is no log. */
@@ -494,3 +525,6 @@ export interface GroupState {
    */
   readonly manualCheckpoints?: boolean | undefined
 }
+
+/** What a member tells about subscriptions with `from`, as a reader and as a server. */
+export type FeedStats = Pick<Stats, 'subscriptions' | 'history'>

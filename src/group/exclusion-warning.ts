@@ -1,4 +1,5 @@
 import { listed } from '../base/prose.js'
+import { FROM_ADVICE } from '../base/reader.js'
 import type { ExclusionReason } from '../base/types.js'
 
 /** What an exclusion can cost a member with a log, which catches up on the messages of the group itself. */
@@ -35,15 +36,23 @@ const CAUSES: Readonly<Record<ExclusionReason, readonly [cause: string, remedy: 
 export type Resumption = Unreplayed | 'checkpoint' | undefined
 
 /** The text of TUTTI_EXCLUDED, or undefined if the member can have missed and lost nothing. */
-export function exclusionWarning(reason: ExclusionReason, resumption: Resumption): string | undefined {
+export function exclusionWarning(
+  reason: ExclusionReason,
+  resumption: Resumption,
+  suggestsFrom: boolean,
+): string | undefined {
   if (typeof resumption === 'object' && resumption.channels.length === 0 && !resumption.hasUnconfirmed) return undefined
-  return `${exclusionText(reason, resumption)}. To handle exclusions yourself, listen for 'excluded' and 'lost'`
+  return `${exclusionText(reason, resumption, suggestsFrom)}. To handle exclusions yourself, listen for 'excluded' and 'lost'`
 }
 
-/** Why the member was excluded, what that has cost it, and how to prevent it. */
-export function exclusionText(reason: ExclusionReason, resumption: Resumption): string {
+/**
+ * Why the member was excluded, what that has cost it, and how to prevent it.
+ * @param suggestsFrom  the member has subscriptions, and its group has logs
+ */
+export function exclusionText(reason: ExclusionReason, resumption: Resumption, suggestsFrom = false): string {
   const [cause, remedy] = CAUSES[reason]
-  return `this member was excluded (${reason}), because ${cause}. It rejoins by itself. ${costOf(resumption)}. ${remedy}`
+  const cost = costOf(resumption) + (suggestsFrom ? `. ${FROM_ADVICE}` : '')
+  return `this member was excluded (${reason}), because ${cause}. It rejoins by itself. ${cost}. ${remedy}`
 }
 
 function costOf(resumption: Resumption): string {

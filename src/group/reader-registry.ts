@@ -39,6 +39,10 @@ export class ReaderRegistry {
     return () => void this.#sources.delete(source)
   }
 
+  get hasSubscriptions(): boolean {
+    return this.#all.some(({ kind }) => kind === 'subscription')
+  }
+
   onExcludedAsSlow(): void {
     for (const reader of this.#all) reader.onExcludedAsSlow?.()
   }

@@ -291,7 +291,7 @@ export class Driver {
     noteSource(this.#engine.counters, from, 1)
   }
 
-  stats(): Omit<Stats, 'sealed' | 'requests' | 'unread'> {
+  stats(): Omit<Stats, 'sealed' | 'requests' | 'unread' | 'subscriptions' | 'history'> {
     const { counters, slowReaders, status } = this.#engine
     const { dropped, droppedFrom } = counters
     const { clock, network } = this.#ports

@@ -9,7 +9,7 @@ const CAUSES: readonly SlowSequencer['cause'][] = ['stalls', 'distance']
 const READERS_MAX = 3
 const SUBJECT_CHARS_MAX = 80
 
-function shortened(subject: string): string {
+export function shortened(subject: string): string {
   const chars = [...subject]
   return chars.length > SUBJECT_CHARS_MAX ? `${chars.slice(0, SUBJECT_CHARS_MAX - 3).join('')}...` : subject
 }
@@ -30,7 +30,7 @@ export const encodeSequencer = (sequencer: SlowSequencer): tutti.ReportedSequenc
   cause: CAUSES.indexOf(sequencer.cause),
 })
 
-const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0
+export const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0
 
 /** Leaves out what is malformed, or of a kind that a later release has added. */
 export function decodeDelays(surveyed: tutti.Surveyed.$Properties): Pick<MemberReport, 'unread' | 'slowSequencer'> {

@@ -20,6 +20,7 @@ import { HEADER_BYTES } from './header.js'
 import { CONTROL_BYTES_MAX, MEMBERS_MAX, NAME_BYTES_MAX } from './limits.js'
 import { decodeMeta, encodeMeta, metaBytes } from './meta.js'
 import { decodeDelays, encodeReader, encodeSequencer } from './reported-delays.js'
+import { decodeFeed } from './reported-feed.js'
 import { decodeSeatId, encodeSeatId } from './seats.js'
 import type { Peer } from './view-codec.js'
 import { identityOf } from './view-codec.js'
@@ -74,6 +75,8 @@ const NAMES_BEFORE_META = 8
 /** Tag and length of a view change, and the share of the room that all of them may take from the names. */
 const CHANGE_OVERHEAD_BYTES = 4
 const CHANGES_SHARE = 1 / 3
+/** The share of the room that subscriptions may take from the view changes and the names. */
+const SUBSCRIPTIONS_SHARE = 2 / 3
 
 const utf8 = new TextEncoder()
 
@@ -143,6 +146,8 @@ export function encodeReport(
     Object.assign(surveyed, { servers: report.servers.expected, serversPresent: report.servers.present })
   if (laggards) surveyed.lag = { ranks: laggards.map(({ rank }) => rank), ms: laggards.map(({ ms }) => ms) }
   if (report.health) surveyed.health = encodeHealth(report.health)
+  const { history, subscriptions = [], subscriptionsOmitted = 0 } = report
+  if (subscriptions.length > 0) surveyed.subscriptionCount = subscriptions.length + subscriptionsOmitted
   let room = bytesMax - HEADER_BYTES - WRAPPER_BYTES - tutti.Surveyed.encode(surveyed).finish().length
   const fitting = (names: readonly string[] = []) =>
     names.filter(name => {
@@ -166,8 +171,8 @@ export function encodeReport(
     return room >= 0
   })
   surveyed.members = fitting(place?.next.slice(0, NAMES_BEFORE_META))
-  const takeRoom = ({ length }: Uint8Array): boolean => {
-    const fits = MESSAGE_OVERHEAD_BYTES + length <= room
+  const takeRoom = ({ length }: Uint8Array, spared = 0): boolean => {
+    const fits = MESSAGE_OVERHEAD_BYTES + length <= room - spared
     if (fits) room -= MESSAGE_OVERHEAD_BYTES + length
     return fits
   }
@@ -181,6 +186,11 @@ export function encodeReport(
     surveyed.meta = encodeMeta(report.meta)
     room -= needed
   }
+  if (history && takeRoom(tutti.ReportedHistory.encode(history).finish())) surveyed.history = history
+  const spared = room * (1 - SUBSCRIPTIONS_SHARE)
+  surveyed.subscriptions = subscriptions.filter(each =>
+    takeRoom(tutti.ReportedSubscription.encode(each).finish(), spared),
+  )
   const roomForNames = room * (1 - CHANGES_SHARE)
   for (const change of report.changes?.map(encodeChange) ?? []) {
     const bytes = CHANGE_OVERHEAD_BYTES + tutti.ReportedChange.encode(change).finish().length
@@ -224,6 +234,7 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     ...(surveyed.servers ? { servers: { expected: surveyed.servers, present: surveyed.serversPresent ?? 0 } } : {}),
     ...(lag && { laggards: (lag.ranks ?? []).map((rank, i) => ({ rank, ms: lag.ms?.[i] ?? 0 })) }),
     ...decodeDelays(surveyed),
+    ...decodeFeed(surveyed),
     ...(surveyed.health && decodeHealth(surveyed.health)),
     ...(changes.length > 0 && { changes }),
     counters,

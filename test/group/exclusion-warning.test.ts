@@ -30,6 +30,13 @@ async function trio(own: JoinOptions = {}, servers = 3) {
   return { sim, start, a, b, c, texts, excludeC }
 }
 
+test('a client with a subscription hears of `from`', async () => {
+  const { c, excludeC } = await trio({ voter: false, log: undefined }, 2)
+  new TopicBus(c).subscribe('gold')
+  await excludeC()
+  expect(await warningsOf('TUTTI_EXCLUDED')).toEqual([expect.stringContaining('the option `from` misses nothing')])
+})
+
 describe('a member with a log', () => {
   test('does not warn after the two other servers have restarted', async () => {
     const { sim, start, a, b, c, texts } = await trio()

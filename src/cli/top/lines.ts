@@ -5,6 +5,7 @@ import { LINE_CHARS_MAX, shortened, thousands, wrapped } from '../columns.js'
 import { healthTable } from '../health-table.js'
 import { rateText } from '../rates.js'
 import { printable, styler } from '../terminal.js'
+import { feedLines } from './feed-lines.js'
 
 interface Column {
   readonly heading: string
@@ -75,6 +76,7 @@ export function linesOf(
       ...ratesOf(health ? members.map(withoutRank) : members, lineChars),
       '',
       ...identitiesOf(members),
+      ...feedLines(members, lineChars),
       ...metadataOf(members, lineChars),
     ]),
   ]

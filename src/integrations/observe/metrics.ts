@@ -114,10 +114,15 @@ function seriesOf(
   names: readonly string[],
   read: (member: string) => number,
 ): Value[] {
+  return withFormer(group, memory, names).map(member => ({ labels: { member }, value: read(member) }))
+}
+
+/** Adds the latest of the names that earlier calls have had. */
+function withFormer(group: Group, memory: WeakMap<Group, readonly string[]>, names: readonly string[]): string[] {
   const former = (memory.get(group) ?? []).filter(name => !names.includes(name))
   const named = [...former.slice(-FORMER_NAMES_MAX), ...names]
   memory.set(group, named)
-  return named.map(member => ({ labels: { member }, value: read(member) }))
+  return named
 }
 
 function readSlowReaders({ group, stats: { slowReaders } }: Sample): Value[] {
@@ -141,6 +146,21 @@ function readUnread({ stats: { unread } }: Sample): Value[] {
   return READER_KINDS.map(kind => {
     const longest = unread.find(reader => reader.kind === kind)
     return { labels: { reader: kind }, value: (longest?.behindMs ?? 0) / 1_000 }
+  })
+}
+
+/** The labels that `tutti_subscription_behind_messages` has had, as JSON. */
+const namedSubscriptions = new WeakMap<Group, readonly string[]>()
+/** An application may subscribe to any number of patterns, so only those furthest behind get a series. */
+const SUBSCRIPTIONS_MAX = 64
+
+/** A closed subscription stays at 0, as in `seriesOf`. One whose distance is unknown has no value. */
+function readSubscriptions({ group, stats: { subscriptions } }: Sample): Value[] {
+  const byLabels = Map.groupBy(subscriptions, ({ bus, pattern }) => JSON.stringify({ bus, pattern }))
+  const furthest = [...byLabels.keys()].slice(0, SUBSCRIPTIONS_MAX)
+  return withFormer(group, namedSubscriptions, furthest).flatMap(labels => {
+    const value = byLabels.has(labels) ? byLabels.get(labels)!.find(({ behind }) => behind !== null)?.behind : 0
+    return value == null ? [] : { labels: JSON.parse(labels), value }
   })
 }
 
@@ -235,6 +255,24 @@ export const METRICS: readonly Metric[] = [
     readLags,
   ),
   gauge('unread_seconds', 'max', "The longest time for which one of this member's readers has been behind", readUnread),
+  gauge(
+    'subscription_behind_messages',
+    'max',
+    'Messages of the log, matching or not, after the cursor of a subscription with `from`',
+    readSubscriptions,
+  ),
+  gauge(
+    'history_seconds',
+    'max',
+    "Age of the oldest message that this member's log can serve",
+    ({ stats: { history } }) => (history?.ageMs == null ? undefined : history.ageMs / 1_000),
+  ),
+  gauge(
+    'history_kept_bytes',
+    'sum',
+    'Size of the files that the log keeps only for subscriptions with `from`',
+    ({ stats }) => stats.history?.keptBytes,
+  ),
   gauge('disk_fault', 'max', "1 while the disk of this member's log has that fault", ({ stats }) =>
     stateSet('fault', DISK_FAULTS, stats.diskFault),
   ),

@@ -139,6 +139,20 @@ export const HTML: string = `<!doctype html>
     return [\`\${host}:\${port}\`, voter !== null && (voter ? 'voter' : 'no vote'), version].filter(Boolean).join(' · ')
   }
 
+  function age(ms) {
+    const [unit, unitMs] = [['d', 86400000], ['h', 3600000], ['min', 60000]].find(([, each]) => ms >= 2 * each) ?? ['s', 1000]
+    return Math.floor(ms / unitMs) + ' ' + unit
+  }
+
+  function feedTexts({ history, subscriptions = [], subscriptionsOmitted }) {
+    const distance = behind => (behind === null ? 'waits for a server' : behind.toLocaleString('en') + ' behind')
+    return [
+      history && history.ageMs !== null && 'history of ' + age(history.ageMs),
+      ...subscriptions.map(({ pattern, behind }) => pattern + ': ' + distance(behind)),
+      subscriptionsOmitted && 'further subscriptions: ' + subscriptionsOmitted,
+    ].filter(Boolean)
+  }
+
   function cell(label, text, isQuiet) {
     const made = element('td', { className: isQuiet ? 'zero' : '' }, text)
     made.dataset.label = label
@@ -162,6 +176,7 @@ export const HTML: string = `<!doctype html>
     const title = element('td', {}, element('b', {}, name), element('small', {}, notes.filter(Boolean).join(', ')))
     if (report) title.append(element('small', { className: 'identity' }, identity(report)))
     if (seen && seen.height !== null) title.append(element('small', { className: 'identity' }, \`\${seen.height.toLocaleString('en')} batches decided\`))
+    if (answers) title.append(...feedTexts(report).map(text => element('small', { className: 'identity' }, text)))
     const isMarked = isAwaited || (seen && faultsOf(seen).length > 0)
     const className = \`\${isMarked ? 'awaited' : ''} \${answers ? '' : 'silent'}\`
     const cells = COLUMNS.map(([counter, , label]) => cell(label, rates ? figure(rates[counter]) : '–', !(rates?.[counter] > 0)))

@@ -1,4 +1,4 @@
-import type { DiskFault, Endpoint, MemoryUse, Sealing, UnreadStats } from '../../base/types.js'
+import type { DiskFault, Endpoint, FeedStats, MemoryUse, Sealing, UnreadStats } from '../../base/types.js'
 import type { MembershipOptions } from '../membership/effects.js'
 import type { DiskHealth } from '../membership/failure/disk-reports.js'
 import type { StatePort } from '../membership/state-port.js'
@@ -40,4 +40,5 @@ export interface EngineConfig extends Pick<MembershipOptions, Passed>, Partial<P
   readonly sealing?: () => Sealing | undefined
   readonly memoryUse?: () => MemoryUse | undefined
   readonly unread?: () => readonly UnreadStats[]
+  readonly feed?: () => FeedStats | undefined
 }

@@ -7,6 +7,8 @@ export type Counters = Omit<
   | 'readPath'
   | 'sealed'
   | 'slowReaders'
+  | 'subscriptions'
+  | 'history'
   | 'lagMs'
   | 'unread'
   | 'slowSequencer'

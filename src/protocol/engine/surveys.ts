@@ -1,5 +1,6 @@
 import type {
   DiskFault,
+  FeedStats,
   MemberReport,
   MemoryUse,
   Sealing,
@@ -9,6 +10,7 @@ import type {
   UnreadStats,
 } from '../../base/types.js'
 import { reportedUnread } from '../../wire/reported-delays.js'
+import { reportedFeed } from '../../wire/reported-feed.js'
 import { PACKAGE_VERSION, reportedCounters } from '../../wire/survey.js'
 import { type AgreedView, headcount, type Peer } from '../../wire/view-codec.js'
 import type { Counters } from '../contract/counters.js'
@@ -33,6 +35,7 @@ interface SurveyedEngine {
   readonly diskFault: DiskFault | null
   readonly memoryUse: MemoryUse | undefined
   readonly unread: readonly UnreadStats[] | undefined
+  readonly feed: FeedStats | undefined
   readonly slowSequencer: SlowSequencer | null
   readonly standing: Standing
   readonly seats: Pick<MemberReport, 'seat' | 'seats'>
@@ -85,6 +88,7 @@ export class Surveys extends SurveyProtocol {
       ...(view?.servers !== undefined && { servers: { expected: view.servers, present: headcount(view) } }),
       ...(laggards && { laggards: laggards.sort((a, b) => b.ms - a.ms).slice(0, LAGGARDS_MAX) }),
       ...reportedUnread(this.#engine.unread),
+      ...reportedFeed(this.#engine.feed),
       ...(slowSequencer && { slowSequencer }),
       ...(changes.length > 0 && { changes }),
       counters: reportedCounters(counters),

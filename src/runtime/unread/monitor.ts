@@ -1,4 +1,4 @@
-import { feedsStream, type Reader } from '../../base/reader.js'
+import { FROM_ADVICE, feedsStream, type Reader } from '../../base/reader.js'
 import type { UnreadStats } from '../../base/types.js'
 import type { Driver } from '../driver.js'
 
@@ -11,6 +11,7 @@ const HUNG_POLLS = 10
 /** What the monitor needs of its member. */
 interface MonitorContext {
   readonly clock: { now(): number }
+  readonly hasHistory: boolean
   readonly driver: Pick<Driver, 'schedule'>
   readonly reporter: { warn(code: string, text: string): void }
 }
@@ -72,13 +73,14 @@ export class UnreadMonitor {
     for (const reader of hung.values()) this.#warn(reader)
   }
 
-  #warn({ subject, backlog, isCallback }: Reader): void {
+  #warn({ kind, subject, backlog, isCallback }: Reader): void {
     const reader = `the ${isCallback ? 'callback of' : 'loop over'} ${subject}`
     const unread = backlog === 1 ? '1 is' : `${backlog} are`
+    const advice = kind === 'subscription' && this.#context.hasHistory ? `. ${FROM_ADVICE}` : ''
     this.#context.reporter.warn(
       'TUTTI_SLOW_READER',
       `${reader} has taken no message for ${(HUNG_POLLS * POLL_MS) / 1_000} s, and ${unread} unread. ` +
-        'Find out what it awaits, and give that a timeout. If nothing reads there any more, close it',
+        `Find out what it awaits, and give that a timeout. If nothing reads there any more, close it${advice}`,
     )
   }
 }

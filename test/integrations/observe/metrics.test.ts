@@ -40,6 +40,8 @@ const counted = (): number[] => {
     awaitedDisks,
     lagMs,
     unread,
+    subscriptions,
+    history,
     slowSequencer,
     health,
     requests,
