@@ -109,7 +109,7 @@ function verdictOf({ fault, gap, checkpoints, isSalvaged, isByzantine }: LogSumm
 }
 
 function listing(
-  { group, format, last, index, segments, checkpoints, views, fault, records, removals }: LogSummary,
+  { group, format, last, index, segments, checkpoints, kept, views, fault, records, removals }: LogSummary,
   dir: string,
 ): string[] {
   const style = styler(process.stdout)
@@ -118,6 +118,7 @@ function listing(
     style('bold', printable(group ?? 'unknown group')),
     `records ${segments[0]?.first ?? 0} to ${last} in ${counted(segments.length, 'file')}, ${sizeText(bytes)}`,
     ...checkpoints.map(checkpointText),
+    ...(kept ? [`older messages in kept/: ${counted(kept.files, 'file')}, ${sizeText(kept.bytes)}`] : []),
     records.byzantine
       ? 'the messages of a Byzantine group are not listed'
       : `index of the last message: ${thousands(index)}`,

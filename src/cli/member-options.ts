@@ -127,6 +127,9 @@ export function wholeNumber(text: string): number {
   throw new InvalidArgumentError('It must be a whole number.')
 }
 
+export const wholeOrInfinite = (text: string): number =>
+  text === 'Infinity' ? Number.POSITIVE_INFINITY : wholeNumber(text)
+
 export function serverCount(text: string): number {
   if (!namesHosts(text)) return wholeNumber(text)
   throw new InvalidArgumentError(

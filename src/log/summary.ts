@@ -2,9 +2,10 @@ import { attempt } from '../base/errors.js'
 import type { LogRecord } from '../base/ports.js'
 import { toHex } from '../wire/bytes.js'
 import { tutti } from '../wire/generated/control.js'
+import { listKept } from './archive/kept-file.js'
 import { loadCheckpoint } from './checkpoint.js'
 import { lastState } from './checkpoint-state.js'
-import type { Disk } from './disk.js'
+import { type Disk, isGone } from './disk.js'
 import type { LogReader } from './log-reader.js'
 import { readerOf } from './log-reader.js'
 import { messagesHead } from './messages-record.js'
@@ -54,6 +55,8 @@ export interface LogSummary {
   readonly isByzantine?: true
   readonly segments: readonly { readonly file: string; readonly first: number; readonly bytes: number }[]
   readonly checkpoints: readonly CheckpointSummary[]
+  /** The files that stay only for subscriptions with `from`. They are not checked. Absent if there are none. */
+  readonly kept?: { readonly files: number; readonly bytes: number }
   /** Number of records by type. */
   readonly records: Readonly<Partial<Record<RecordType | 'unknown', number>>>
   readonly views: readonly ViewSummary[]
@@ -103,12 +106,19 @@ export async function summarize(disk: Disk): Promise<LogSummary> {
     ...(persisted.isByzantine && { isByzantine: true }),
     segments,
     checkpoints,
+    ...(await keptIn(disk)),
     records,
     views: named,
     fault,
     gap,
     removals,
   }
+}
+
+async function keptIn(disk: Disk): Promise<Pick<LogSummary, 'kept'>> {
+  const files = await listKept(disk).catch(error => (isGone(error) ? [] : Promise.reject(error)))
+  const bytes = files.reduce((sum, file) => sum + file.bytes, 0)
+  return files.length > 0 ? { kept: { files: files.length, bytes } } : {}
 }
 
 /** A checkpoint can have a newer format than the last segment, which changes only with the next record. */

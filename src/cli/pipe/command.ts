@@ -6,7 +6,15 @@ import { type ClientFlags, clientOption, joinOptionsWithClient } from '../client
 import { wrapped } from '../columns.js'
 import { FAILED, report } from '../exit.js'
 import { parseJson } from '../json.js'
-import { addMemberOptions, faultsOption, partitionOption, partitionOptionsOf, wholeNumber } from '../member-options.js'
+import { addKeepOptions, type KeepFlags, keepOptionsOf } from '../keep-options.js'
+import {
+  addMemberOptions,
+  faultsOption,
+  partitionOption,
+  partitionOptionsOf,
+  wholeNumber,
+  wholeOrInfinite,
+} from '../member-options.js'
 import { onOutputError } from '../output.js'
 import { OPS } from './command-fields.js'
 import { EventOutput } from './event-output.js'
@@ -14,7 +22,7 @@ import { EXTENSIONS } from './extensions.js'
 import { PipeMember } from './member.js'
 import { PipeState } from './state.js'
 
-interface PipeFlags extends ClientFlags {
+interface PipeFlags extends ClientFlags, KeepFlags {
   readonly receive: boolean
   readonly meta?: object
   readonly order?: Order
@@ -68,8 +76,9 @@ docs/reference/pipe.md describes every field.`,
     .option(
       '--log-timeout-ms <ms>',
       'with --log: how long the disk may hang or be full, or Infinity (default: 5000)',
-      text => (text === 'Infinity' ? Number.POSITIVE_INFINITY : wholeNumber(text)),
+      wholeOrInfinite,
     )
+  addKeepOptions(command)
     .option('--state', 'the program has a state, which joiners receive: events snapshot and restore')
     .option('--stay', 'stay in the group after the end of standard input')
     .addOption(faultsOption())
@@ -135,8 +144,9 @@ function pipeOptionsOf(flags: PipeFlags): JoinOptions {
     throw new TuttiError('ERR_TUTTI_OPTION', '--log-timeout-ms needs --log')
   if (!receive && dir !== undefined && flags.key === undefined)
     throw new TuttiError('ERR_TUTTI_OPTION', '--no-receive cannot be used with --log, which keeps every message')
+  const keep = keepOptionsOf(flags)
   // `join` checks the values.
-  const log = dir === undefined ? undefined : ({ dir, sync, timeoutMs } as LogOptions)
+  const log = dir === undefined ? undefined : ({ dir, sync, timeoutMs, ...keep } as LogOptions)
   const logger = pino({ level: 'warn' }, pino.destination({ fd: 2, sync: true }))
   const options = {
     ...joinOptionsWithClient(flags),

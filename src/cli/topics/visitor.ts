@@ -17,6 +17,7 @@ export const addBusOptions = (command: Command): Command =>
 export const JOINS_WITHOUT_VOTE = 'The command joins a running group without a vote. It never creates a group.'
 
 export interface BusVisit {
+  readonly group: Group
   readonly bus: TopicBus
   /** Aborts at a signal, or when standard output fails. Its reason says which. */
   readonly stopped: AbortSignal
@@ -46,7 +47,7 @@ export async function withBus<T>(
   try {
     group = await visit(name, flags, stop.signal).finally(() => clearTimeout(timer))
     const leftMs = Math.max(1, Math.round(timeoutMs - (performance.now() - startMs)))
-    return await use({ bus: new TopicBus(group, flags.bus), stopped: stop.signal, leftMs })
+    return await use({ group, bus: new TopicBus(group, flags.bus), stopped: stop.signal, leftMs })
   } catch (error) {
     throw stop.signal.reason ?? error
   } finally {
