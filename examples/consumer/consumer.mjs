@@ -1,0 +1,29 @@
+/** Stores each order exactly once, however often this process is killed. It is a client of servers with logs. */
+import { DatabaseSync } from 'node:sqlite'
+import { join } from 'tutti'
+import { TopicBus } from 'tutti/bus'
+
+const db = new DatabaseSync('orders.db')
+db.exec(`
+  CREATE TABLE IF NOT EXISTS orders (topic TEXT, data TEXT);
+  CREATE TABLE IF NOT EXISTS cursors (consumer TEXT PRIMARY KEY, cursor TEXT)`)
+const addOrder = db.prepare('INSERT INTO orders VALUES (?, ?)')
+const setCursor = db.prepare("REPLACE INTO cursors VALUES ('orders', ?)")
+const saved = db.prepare("SELECT cursor FROM cursors WHERE consumer = 'orders'").get()
+
+const group = await join('orders', {
+  voter: false,
+  peers: process.env.PEERS,
+  secret: process.env.TUTTI_SECRET,
+  leaveOn: ['SIGINT', 'SIGTERM'],
+  exitOnFailure: true,
+})
+const orders = new TopicBus(group).subscribe('orders.>', { from: saved?.cursor ?? 'start' })
+
+for await (const { topic, data, cursor } of orders) {
+  db.exec('BEGIN') // the order and its cursor are stored together, or not at all
+  addOrder.run(topic, JSON.stringify(data))
+  setCursor.run(cursor)
+  db.exec('COMMIT')
+  console.log('stored', topic, data)
+}
