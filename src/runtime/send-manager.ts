@@ -3,6 +3,7 @@ import type { TuttiError } from '../base/errors.js'
 import type { EngineEvent } from '../protocol/contract/events.js'
 import { PENDING, REFUSED } from '../protocol/engine/engine.js'
 import { APPLICATION, type Lane, PROTOCOL, SERVICE } from '../protocol/multicast/lane.js'
+import { tagOfClass } from '../wire/channel-tags.js'
 import { mayConfirm } from '../wire/minority.js'
 import { isSafeClass, orderOfClass } from '../wire/order.js'
 import { type AgreedView, lacksSeats } from '../wire/view-codec.js'
@@ -208,6 +209,15 @@ export class SendManager {
       queue.fail(notMember())
       this.#queues.delete(to)
     }
+  }
+
+  /** At the end of a stint: rejects the matching sends to the group that would otherwise go out in the next one. */
+  takeBack(matches: (data: Uint8Array, channel: number) => boolean, error: TuttiError): void {
+    const isMatch = (send: PendingSend): boolean => matches(send.data, tagOfClass(send.class))
+    this.toGroup.withdraw(isMatch, error)
+    const { split } = this.toGroup
+    if (split !== undefined && isMatch(split) && this.#context.engine.crashTolerant!.dropPending())
+      this.toGroup.onPartialFailure(error)
   }
 
   /** A reader is stuck. Rejects the sends that wait for it and may fail. */

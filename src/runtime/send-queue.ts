@@ -88,6 +88,11 @@ export class SendQueue {
     return this.#partial.length > 0
   }
 
+  /** The send of which a part is sent, unless that is an offer. */
+  get split(): PendingSend | undefined {
+    return this.#partial[0] ?? undefined
+  }
+
   /** The first send that waits for the window. */
   get first(): PendingSend | undefined {
     return this.#partial.find(owner => owner !== null) ?? this.#control.first ?? this.#inOrder.first

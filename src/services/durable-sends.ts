@@ -1,7 +1,6 @@
 import { onAbort } from '../base/async.js'
 import { TuttiError } from '../base/errors.js'
 import type { MemberContext } from '../runtime/context.js'
-import type { Sent } from '../runtime/send-queue.js'
 
 const LEAVE_POLL_MS = 5
 /** A member that leaves waits no longer for its durable sends if none has settled for this long. */
@@ -28,8 +27,8 @@ export class DurableSends {
   }
 
   /** @param sending  resolves when the message is safe, and rejects if `signal` withdraws it from the queue */
-  add(sending: Sent | Promise<Sent>, signal: AbortSignal | undefined): Promise<Sent> {
-    const { promise, resolve, reject } = Promise.withResolvers<Sent>()
+  add<Result>(sending: Result | Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
+    const { promise, resolve, reject } = Promise.withResolvers<Result>()
     // The microtask lets the error of a withdrawn message come first.
     const detach = onAbort(signal, () => queueMicrotask(() => reject(new AbortedInFlight(signal!))))
     const settle = async (): Promise<void> => {

@@ -17,6 +17,7 @@ import {
   type TopicChange,
 } from '../../services/machines/topics.js'
 import { listenTo } from '../shared-listeners.js'
+import { Attempts } from './attempts.js'
 import { bytesOf, dataOf, type Publication } from './backlog.js'
 import { RetainedConflicts } from './conflicts.js'
 import { SubscriptionReadAhead } from './read-ahead.js'
@@ -51,6 +52,7 @@ export class Receiver {
   readonly retention: Retention | undefined
   readonly conflicts: RetainedConflicts
   readonly readAhead: SubscriptionReadAhead
+  #attempts: Attempts | undefined
   readonly #stopListening: () => void
   readonly #forgetReaders: () => void
   #audiences: readonly Audience[] = []
@@ -100,6 +102,15 @@ export class Receiver {
     this.#forgetReaders = channel.group.internals.readers.add(() => this.#subscriptions)
   }
 
+  /** Undefined unless the group keeps logs and is crash-tolerant. */
+  get attempts(): Attempts | undefined {
+    if (this.channel.group.internals.durability === undefined) return undefined
+    this.#attempts ??= new Attempts(this.channel, () => {
+      for (const audience of this.#audiences) audience.review()
+    })
+    return this.#attempts
+  }
+
   join(audience: Audience): void {
     this.#audiences = [...this.#audiences, audience]
     for (const subscription of audience.subscriptions) this.start(subscription)
@@ -113,6 +124,7 @@ export class Receiver {
     this.#forgetReaders()
     this.channel.close()
     this.retention?.close()
+    this.#attempts?.close()
   }
 
   /** Gives the subscription the values that were retained before the current position in the channel. */

@@ -20,7 +20,8 @@ type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'onMoved' | 'resiz
 type FailureDetection = 'onPortClosed' | 'onResumed' | 'probe' | 'slowSequencer'
 type ViewChanges =
   'handOverJoiners' | 'reform' | 'onStateReceived' | 'reviewVotes' | 'carriedOver' | 'formerMembers' | 'standing'
-type Streams = 'announceStored' | 'announceResponders' | 'lagsMs' | 'waitReasonOf' | 'unreadBytesAt' | 'slowTold'
+type Streams =
+  'announceStored' | 'announceResponders' | 'lagsMs' | 'waitReasonOf' | 'unreadBytesAt' | 'slowTold' | 'dropPending'
 type Parking = 'parked' | 'park' | 'unpark'
 
 /** What the runtime and the services use of `Engine`, and a Byzantine engine lacks as a whole. */

@@ -34,6 +34,8 @@ export interface TopicsStage {
    * again.
    */
   era: number
+  /** Whether the group keeps logs, and no process runs the previous release, which cannot read them. */
+  readonly hasHistory: boolean
   /** While the group's progress is watched, because one stalled reader may hold all senders back. */
   readsAtFullSpeed: boolean
 }
@@ -239,6 +241,7 @@ export class TopicsApplication implements Application {
       safe,
       awaitsQuorum,
       isAtMostOnce: awaitsQuorum && !this.process.isOld,
+      isLookedUp: safe && this.#scene.hasHistory,
       mustYield: this.#hasCopy && !awaitsQuorum,
       step,
       after,

@@ -35,7 +35,7 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
 
   /**
    * All topics have one order, which is that of each publisher's calls. Only a separation of the publisher repeats or
-   * delays a message.
+   * delays a message, and only in a group without logs.
    */
   *'topic-order'({ receipts }, { calls, processes }) {
     const lives = new Map(processes.map(({ id, life }) => [id, life]))
@@ -48,7 +48,8 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     let token = -1n
     for (const receipt of receipts) {
       const call = calls[receipt.id]
-      const isOnce = call.outcome === 'confirmed' ? call.safe : lives.get(call.process) === call.life
+      const isOnce =
+        call.isLookedUp || (call.outcome === 'confirmed' ? call.safe : lives.get(call.process) === call.life)
       if (isOnce && !follows(`${call.process} ${call.order}`, call.id, false))
         yield `received ${call.id} twice, or after a later message of ${call.process}`
       if (call.kind === 'retain' && !follows(`${call.process} on ${call.topic}`, call.id, true))
@@ -59,12 +60,12 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     }
   },
 
-  /** A message without `queue: true` arrives at most once, and never if its call says that it was not delivered. */
+  /** A message arrives at most once, except with `queue: true` and without logs. One that was refused never does. */
   *'topic-at-most-once'({ id: process, receipts }, { calls, ordered }) {
     // No single subscriber may have got both, so the publisher also answers for the group's order.
     for (const list of [receipts, ordered.filter(({ id }) => calls[id].process === process)]) {
       const seen = new Set<number>()
-      for (const { id } of list.filter(({ id }) => calls[id].isAtMostOnce)) {
+      for (const { id } of list.filter(({ id }) => calls[id].isAtMostOnce || calls[id].isLookedUp)) {
         if (seen.has(id)) yield `${list === receipts ? 'received' : 'published'} ${id} twice`
         seen.add(id)
       }
@@ -228,12 +229,12 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
       }
   },
 
-  /** A call fails only if it lacks `queue: true`, and a separation of its member has interrupted it. */
+  /** A call fails only in a group without logs, if it lacks `queue: true`, and a separation of its member has interrupted it. */
   *'topic-refusal'({ id, life }, { calls }) {
     for (const call of calls) {
       if (call.process !== id || !call.outcome?.startsWith('ERR')) continue
       const codes = call.kind === 'retain' ? /^ERR_TUTTI_(FATE_UNKNOWN|EXCLUDED)/ : /^ERR_TUTTI_FATE_UNKNOWN/
-      const isInterrupted = call.isAtMostOnce && life > call.life && codes.test(call.outcome)
+      const isInterrupted = call.isAtMostOnce && !call.isLookedUp && life > call.life && codes.test(call.outcome)
       if (!isInterrupted) yield `could not publish ${call.id}: ${call.outcome}`
     }
   },

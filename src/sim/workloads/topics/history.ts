@@ -18,6 +18,8 @@ export interface TopicCall {
   readonly awaitsQuorum?: boolean
   /** Whether the bus must not repeat it if it may have arrived. The previous release does. */
   readonly isAtMostOnce?: boolean
+  /** Whether the bus looks it up in the log after a separation, so that it neither fails nor arrives twice or late. */
+  readonly isLookedUp?: boolean
   /** Whether it must yield to values that others retain while its member is out of the group. */
   readonly mustYield?: boolean
   /** The hosts in its member's view when it ended. */

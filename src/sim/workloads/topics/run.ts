@@ -50,6 +50,7 @@ class TopicsRun {
       random,
       calls: [],
       era: 0,
+      hasHistory: this.#hasLogs && options.release === undefined,
       readsAtFullSpeed: false,
       timeline: this.#cluster.timeline,
     }

@@ -1,0 +1,212 @@
+// With logs, the end of a stint leaves no fate unknown. The bus then
+//
+// 1. takes back its messages that are not completely sent, and sends nothing new,
+// 2. reads its own messages of that stint from the log,
+// 3. resolves the calls whose messages are there, and repeats the others in their order.
+//
+// Because of step 1, the log has none of its later messages, which could pass for earlier ones with the same content.
+// docs/internals/publishing.md has the reasons.
+
+import { type Channel, TuttiError } from 'tutti'
+import type { Delivery } from '../../base/delivery.js'
+import { hasCode, isLost } from '../../base/errors.js'
+import { type Content, type SentMessage, SentMessages } from '../../services/feed/sent-messages.js'
+import type { OwnWatcher } from '../../services/feed/service.js'
+
+const REMEDY =
+  'this member was separated from the group. `publish` waits until it is back, and has looked its messages up in the ' +
+  'log. Start or reconnect the servers'
+
+/** One transmission of a message. It ends with one call of `resolve`, `reject` or `onMissing`. */
+export interface Transmission {
+  readonly content: Content
+  /** Resolve only when the message is durable. */
+  readonly isDurable: boolean
+  /** @param withdraws  ask it just before a change that has waited is sent. If it returns true, do not send */
+  transmit(withdraws: () => boolean): Promise<unknown>
+  resolve(): void
+  reject(error: unknown): void
+  /** The log lacks the message. The calls come in the order of the messages. @param error  none if it was not sent */
+  onMissing(error?: unknown): void
+}
+
+interface Attempt extends SentMessage {
+  readonly transmission: Transmission
+  /** Resolves with the error of the transmission, if any. */
+  outcome: Promise<unknown>
+  /** Its stint has ended, so the lookup decides about it. */
+  isInterrupted: boolean
+}
+
+/** The messages that the buses on one channel of a group with logs have under way. */
+export class Attempts implements OwnWatcher {
+  readonly #channel: Channel
+  readonly #review: () => void
+  readonly #plain: SentMessages
+  readonly #retained: SentMessages
+  /** In the order of their transmission. */
+  readonly #open = new Set<Attempt>()
+  readonly #unsent = new TuttiError('ERR_TUTTI_EXCLUDED', 'this member was separated before it had sent the message')
+  readonly #unwatch: () => void
+  #interruptedCount = 0
+  /** Resolves at the next view, or when none will come. */
+  #nextView: PromiseWithResolvers<void> | undefined
+
+  /** @param review  called when a lookup has ended */
+  constructor(channel: Channel, review: () => void) {
+    this.#channel = channel
+    this.#review = review
+    this.#plain = SentMessages.ofChannel(channel.channelId)
+    this.#retained = SentMessages.ofRetained(channel.name)
+    this.#unwatch = channel.messaging.crashTolerant!.feed.watchOwn(this)
+  }
+
+  /** The number of messages that are being looked up. No message may be sent until it is 0. */
+  get interruptedCount(): number {
+    return this.#interruptedCount
+  }
+
+  send(transmission: Transmission): void {
+    const { content, isDurable } = transmission
+    const attempt: Attempt = {
+      content,
+      isOpen: true,
+      state: 'expected',
+      token: 0,
+      transmission,
+      outcome: undefined!,
+      isInterrupted: false,
+    }
+    let isWithdrawn = false
+    const sending = transmission.transmit(() => {
+      isWithdrawn = attempt.isInterrupted
+      return isWithdrawn
+    })
+    this.#listOf(attempt).add(attempt)
+    this.#open.add(attempt)
+    attempt.outcome = (isDurable ? this.#whenDurable(sending) : sending).then(
+      () => this.#onOutcome(attempt, isWithdrawn ? this.#unsent : undefined),
+      error => this.#onFailed(attempt, error),
+    )
+  }
+
+  /** Nobody waits for an offered message, but a lookup must not take it for another one. */
+  onOffered(content: Uint8Array): void {
+    this.#plain.add({ content, isOpen: false, state: 'expected', token: 0 })
+  }
+
+  onOwnDelivery(delivery: Delivery): void {
+    this.#plain.onDelivery(delivery)
+    this.#retained.onDelivery(delivery)
+  }
+
+  onViewChanged(): void {
+    this.#nextView?.resolve()
+    this.#nextView = undefined
+  }
+
+  onStintEnded(sender: string, lastToken: number): void {
+    const lookups = new Map([this.#plain, this.#retained].map(list => [list, list.endStint(lastToken)]))
+    const attempts = [...this.#open]
+    if (attempts.length === 0) return
+    this.#open.clear()
+    this.#interruptedCount = attempts.length
+    for (const attempt of attempts) attempt.isInterrupted = true
+    const { sends, crashTolerant } = this.#channel.messaging
+    const contents = new Set(attempts.map(({ content }) => content))
+    const retained = this.#retained
+    sends.takeBack(
+      (data, channel) => contents.has(data) || (channel === retained.channel.tag && retained.read(data) !== undefined),
+      this.#unsent,
+    )
+    const lookUp = (list: SentMessages): Promise<boolean> =>
+      lookups.get(list)!((channel, token) => crashTolerant!.feed.follow({ channel, sender }, { token }))
+    void this.#channel.group.internals.watchTask(this.#conclude(attempts, lookUp), REMEDY, 'no-quorum')
+  }
+
+  close(): void {
+    this.#unwatch()
+  }
+
+  async #conclude(attempts: readonly Attempt[], lookUp: (list: SentMessages) => Promise<boolean>): Promise<void> {
+    const errors = await Promise.all(attempts.map(({ outcome }) => outcome))
+    const doubtful = new Set(attempts.filter((_, i) => isDoubt(errors[i])).map(attempt => this.#listOf(attempt)))
+    const checked = new Set<SentMessages>()
+    let cause: unknown
+    for (const list of doubtful)
+      try {
+        if (await lookUp(list)) checked.add(list)
+      } catch (error) {
+        cause = error
+      }
+    for (const [i, attempt] of attempts.entries()) {
+      const [{ transmission }, error] = [attempt, errors[i]]
+      const isChecked = isDoubt(error) && checked.has(this.#listOf(attempt))
+      if (error === undefined || (isChecked && attempt.state === 'arrived')) transmission.resolve()
+      else if (error === this.#unsent) transmission.onMissing()
+      else if (isChecked || hasCode(error, 'ERR_TUTTI_EXCLUDED')) transmission.onMissing(notInLog())
+      else transmission.reject(isDoubt(error) && cause !== undefined ? notLookedUp(cause) : error)
+    }
+    this.#interruptedCount = 0
+    this.#review()
+  }
+
+  /**
+   * A view with too few servers puts a send in doubt although the stint continues. The deliveries before the next view
+   * that can confirm then show its fate. A send that was given up for a `cause` must not wait, because its caller is
+   * what holds it up.
+   */
+  async #onFailed(attempt: Attempt, error: unknown): Promise<unknown> {
+    const { internals } = this.#channel.group
+    const { context, crashTolerant } = this.#channel.messaging
+    const hasEnded = (): boolean => attempt.isInterrupted || internals.lifecycle.isClosed
+    if (!isLost(error) || (error as Error).cause !== undefined) return this.#onOutcome(attempt, error)
+    while (!hasEnded() && !(internals.mayConfirm && crashTolerant!.feed.delivered?.tag === context.latestView!.tag)) {
+      this.#nextView ??= Promise.withResolvers()
+      await this.#nextView.promise
+    }
+    if (hasEnded()) return this.#onOutcome(attempt, error)
+    if (attempt.state !== 'arrived') return this.#onOutcome(attempt, notInLog())
+    return this.#whenDurable(Promise.resolve()).then(
+      () => this.#onOutcome(attempt, undefined),
+      later => this.#onOutcome(attempt, later),
+    )
+  }
+
+  #onOutcome(attempt: Attempt, error: unknown): unknown {
+    // An exclusion can confirm a message that this member has not delivered. Otherwise such a message was obsolete.
+    const mayArrive = error === undefined ? attempt.isInterrupted : isDoubt(error)
+    if (attempt.state === 'expected' && !mayArrive) attempt.state = 'absent'
+    if (attempt.isInterrupted) return error
+    attempt.isOpen = false
+    this.#open.delete(attempt)
+    this.#listOf(attempt).prune()
+    if (error === undefined) attempt.transmission.resolve()
+    else attempt.transmission.reject(error)
+    return error
+  }
+
+  #whenDurable(sending: Promise<unknown>): Promise<unknown> {
+    return this.#channel.messaging.crashTolerant!.durability.sends.add(sending, undefined)
+  }
+
+  #listOf({ content }: Attempt): SentMessages {
+    return content instanceof Uint8Array ? this.#plain : this.#retained
+  }
+}
+
+const isDoubt = (error: unknown): boolean => hasCode(error, 'ERR_TUTTI_FATE_UNKNOWN')
+
+const notInLog = (): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_EXCLUDED',
+    'this member was separated from the group, and the log does not have the message',
+  )
+
+const notLookedUp = (cause: unknown): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_FATE_UNKNOWN',
+    'this member was separated from the group, and cannot look the message up in the log. So it may or may not have ' +
+      'been published. The cause says why',
+    { cause },
+  )
