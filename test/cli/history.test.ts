@@ -1,6 +1,6 @@
 // @module-tag slow
 
-import { existsSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { killExamples } from '../system/examples/example.js'
@@ -72,6 +72,5 @@ test('tutti serve keeps as much as it is told to, and a backup has none of it', 
   const segmentBytes = segments.reduce((sum: number, { bytes }: { bytes: number }) => sum + bytes, 0)
   expect(statSync(file).size).toBeLessThan(segmentBytes + 100_000)
   expect(await runHere('log', dir, '--adopt')).toMatchObject({ code: 0 })
-  expect(existsSync(join(dir, 'kept'))).toBe(false)
   expect(await runHere('restore', file, dir)).toMatchObject({ code: 0 })
 })

@@ -23,6 +23,7 @@ export function pubCommand(): Command {
       'after',
       `
 ${JOINS_WITHOUT_VOTE}
+In a group with logs, it exits once the message is on the disks of a quorum.
 
 Examples:
   tutti pub shop news.today 'Pears are in'
