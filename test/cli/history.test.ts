@@ -1,11 +1,12 @@
 // @module-tag slow
 
-import { statSync } from 'node:fs'
+import { mkdtempSync, rmSync, statSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { killExamples } from '../system/examples/example.js'
 import { allowWarnings } from '../warnings/warnings.js'
-import { killAll, PipeProcess, runTutti } from './pipe-process.js'
+import { killAll, ownGroup, PipeProcess, runTutti } from './pipe-process.js'
 import { runHere } from './run-here.js'
 import { Servers } from './servers.js'
 
@@ -73,4 +74,23 @@ test('tutti serve keeps as much as it is told to, and a backup has none of it', 
   expect(statSync(file).size).toBeLessThan(segmentBytes + 100_000)
   expect(await runHere('log', dir, '--adopt')).toMatchObject({ code: 0 })
   expect(await runHere('restore', file, dir)).toMatchObject({ code: 0 })
+})
+
+test('tutti sub --from refuses a group without logs, and a Byzantine group', async () => {
+  allowWarnings('TUTTI_BYZANTINE_MISMATCH', 'TUTTI_DEGRADED')
+  const dir = mkdtempSync(join(tmpdir(), 'tutti-keys-'))
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }))
+  await runHere('key', 'a', 'b', 'c', 'd', '--dir', dir)
+  const [plain, byzantine] = [ownGroup(), ownGroup()]
+  await new PipeProcess('a', plain).first('view')
+  const keys = (name: string) => ['--key', join(dir, `${name}.key`), '--members', dir, '--first-start']
+  const members = ['a', 'b', 'c'].map(name => new PipeProcess(name, [...byzantine, ...keys(name)]))
+  await Promise.all(members.map(member => member.first('ready')))
+  for (const [[group, ...network], problem] of [
+    [plain, 'needs logs'],
+    [byzantine, 'is a Byzantine group'],
+  ] as const) {
+    const ended = await runTutti(['sub', group, 'x', '--from', 'start', ...network])
+    expect(ended).toMatchObject({ code: 2, stderr: expect.stringContaining(problem) })
+  }
 })

@@ -43,9 +43,16 @@ export async function withBus<T>(
   const late = (): void =>
     stop.abort(new TuttiError('ERR_TUTTI_ABORTED', `could not join the group ${name} within ${timeoutMs / 1_000} s`))
   const timer = timeoutMs < 2 ** 31 ? setTimeout(late, timeoutMs) : undefined
+  // No server will ever admit this member, so waiting cannot help.
+  const onWarning = ({ code }: NodeJS.ErrnoException): void =>
+    void (code === 'TUTTI_BYZANTINE_MISMATCH' && stop.abort(byzantine(name)))
+  process.on('warning', onWarning)
   let group: Group | undefined
   try {
-    group = await visit(name, flags, stop.signal).finally(() => clearTimeout(timer))
+    group = await visit(name, flags, stop.signal).finally(() => {
+      clearTimeout(timer)
+      process.off('warning', onWarning)
+    })
     const leftMs = Math.max(1, Math.round(timeoutMs - (performance.now() - startMs)))
     return await use({ group, bus: new TopicBus(group, flags.bus), stopped: stop.signal, leftMs })
   } catch (error) {
@@ -56,3 +63,9 @@ export async function withBus<T>(
     onOutputError(endProcess)
   }
 }
+
+const byzantine = (name: string): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_UNSUPPORTED',
+    `${name} is a Byzantine group, which this command cannot join. Its members can use topics, but not \`from\``,
+  )
