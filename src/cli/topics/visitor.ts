@@ -17,6 +17,7 @@ export const addBusOptions = (command: Command): Command =>
 export const JOINS_WITHOUT_VOTE = 'The command joins a running group without a vote. It never creates a group.'
 
 export interface BusVisit {
+  readonly group: Group
   readonly bus: TopicBus
   /** Aborts at a signal, or when standard output fails. Its reason says which. */
   readonly stopped: AbortSignal
@@ -42,11 +43,18 @@ export async function withBus<T>(
   const late = (): void =>
     stop.abort(new TuttiError('ERR_TUTTI_ABORTED', `could not join the group ${name} within ${timeoutMs / 1_000} s`))
   const timer = timeoutMs < 2 ** 31 ? setTimeout(late, timeoutMs) : undefined
+  // No server will ever admit this member, so waiting cannot help.
+  const onWarning = ({ code }: NodeJS.ErrnoException): void =>
+    void (code === 'TUTTI_BYZANTINE_MISMATCH' && stop.abort(byzantine(name)))
+  process.on('warning', onWarning)
   let group: Group | undefined
   try {
-    group = await visit(name, flags, stop.signal).finally(() => clearTimeout(timer))
+    group = await visit(name, flags, stop.signal).finally(() => {
+      clearTimeout(timer)
+      process.off('warning', onWarning)
+    })
     const leftMs = Math.max(1, Math.round(timeoutMs - (performance.now() - startMs)))
-    return await use({ bus: new TopicBus(group, flags.bus), stopped: stop.signal, leftMs })
+    return await use({ group, bus: new TopicBus(group, flags.bus), stopped: stop.signal, leftMs })
   } catch (error) {
     throw stop.signal.reason ?? error
   } finally {
@@ -55,3 +63,9 @@ export async function withBus<T>(
     onOutputError(endProcess)
   }
 }
+
+const byzantine = (name: string): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_UNSUPPORTED',
+    `${name} is a Byzantine group, which this command cannot join. Its members can use topics, but not \`from\``,
+  )
