@@ -12,7 +12,7 @@ import { LoggedWorld } from '../../setup/logged-world.js'
 import { SOAK } from '../../tier.js'
 import { allowWarnings, warningsOf } from '../../warnings/warnings.js'
 
-allowWarnings('TUTTI_LOG_DAMAGED', 'TUTTI_LOG_REPLACED', 'TUTTI_WAITING')
+allowWarnings('TUTTI_HISTORY_SHORT', 'TUTTI_LOG_DAMAGED', 'TUTTI_LOG_REPLACED', 'TUTTI_WAITING')
 
 const log = { dir: 'log' }
 const ALL_FORMS: Record<string, Form> = {

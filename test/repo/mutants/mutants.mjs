@@ -9,6 +9,7 @@ import { delayMutants } from './delay-mutants.mjs'
 import { deliveryMutants } from './delivery-mutants.mjs'
 import { diagramMutants } from './diagram-mutants.mjs'
 import { epochMutants } from './epoch-mutants.mjs'
+import { feedMutants } from './feed-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
 import { founderMutants } from './founder-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
@@ -59,6 +60,7 @@ export const mutants = [
   ...epochMutants,
   ...viewMutants,
   ...shortPathMutants,
+  ...feedMutants,
   ...followerMutants,
   ...founderMutants,
   ...groupMutants,
