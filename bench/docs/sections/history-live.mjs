@@ -10,7 +10,8 @@ export default {
   columns: COLUMNS,
   method: ({ messageBytes, mbit, inFlight, seconds, warmUpSeconds }) =>
     `Messages have ${messageBytes.toLocaleString('en-US')} B of text, and links have ${mbit} Mbit/s. The publisher has
-    ${inFlight.toLocaleString('en-US')} messages in flight. After a warm-up of ${warmUpSeconds} s, the systems take turns of about ${seconds} s.`,
+    ${inFlight.toLocaleString('en-US')} messages in flight. After a warm-up of ${warmUpSeconds} s, the systems take
+    turns of about ${seconds} s.`,
   async *warmRounds(settings) {
     requireServers(Object.values(SYSTEMS))
     yield* measure(Object.values(SYSTEMS), settings)
