@@ -4,9 +4,9 @@ import { Lan } from '../../build/bench/harness/namespaces/lan.js'
 import { measureShuffled } from '../../build/bench/harness/shuffled.js'
 import { PLATEAU_SECONDS } from '../../build/bench/harness/throughput.js'
 import { labelOf } from '../stores/stores.mjs'
-import { Deployment, SERVER_NAMES } from './deployment.mjs'
 import { ALL } from './messages.mjs'
 import { SYSTEMS } from './systems.mjs'
+import { SERVER_NAMES, Testbed } from './testbed.mjs'
 
 export const SETTINGS = {
   consumers: 8,
@@ -45,7 +45,7 @@ export async function* measure(systems, settings) {
   }
 }
 
-class LiveFeed extends Deployment {
+class LiveFeed extends Testbed {
   #settings
   #isBalanced
   #lan

@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { median } from '../../build/bench/harness/figures.js'
 import { measureShuffled } from '../../build/bench/harness/shuffled.js'
 import { labelOf } from '../stores/stores.mjs'
-import { Deployment } from './deployment.mjs'
 import { ALL, countFor, ONE_TOPIC } from './messages.mjs'
+import { Testbed } from './testbed.mjs'
 
 export const SETTINGS = { logMegabytes: [100, 1_074], messageBytes: 1_000, inFlight: 1_000, starts: 5 }
 
@@ -33,7 +33,7 @@ export async function* measure(systems, settings) {
   }
 }
 
-class FilledLog extends Deployment {
+class FilledLog extends Testbed {
   #count
   #starts
   #reader

@@ -14,7 +14,7 @@ const START_MS_MAX = 60_000
 const POLL_MS = 10
 
 /** Three servers of a system of systems.mjs, and their clients. A host has an `address` and a `launcher`. */
-export class Deployment extends Workspace {
+export class Testbed extends Workspace {
   servers = []
   #system
   #settings
