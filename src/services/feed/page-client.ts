@@ -106,11 +106,13 @@ export class PageClient {
         if (answer[0] === 'expired' || answer[0] === 'unknown')
           refusals.push({ server, kind: answer[0], index: answer[1] })
       }
-      if (start[0] === 'oldest' && refusals.length > 0 && unidentified === 0) {
+      const haveAllRefused = refusals.length > 0 && refusals.length === servers.length + unidentified
+      // A server that cannot tell now may have the longest history.
+      if (start[0] === 'oldest' && (haveAllRefused || refusals.some(({ index }) => index === 0))) {
         const { server } = refusals.reduce((best, each) => (each.index < best.index ? each : best))
         const page = this.#pageIn(await this.#ask(server, query), server)
         if (page !== undefined) return page
-      } else if (refusals.length > 0 && refusals.length === servers.length + unidentified) {
+      } else if (haveAllRefused) {
         const isExpired = refusals.every(({ kind }) => kind === 'expired')
         throw cursorError(
           start,
