@@ -26,6 +26,7 @@ jobs:
           - calls
           - streams
           - topics
+          - feed
           - requests
           - transactions
           - shards

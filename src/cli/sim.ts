@@ -110,6 +110,7 @@ Examples:
   tutti sim --workload streams --seeds 100     streams that are cut short
   tutti sim --workload shards --seeds 100      shards, ifAvailable and metadata
   tutti sim --workload topics --seeds 100      patterns and retained values
+  tutti sim --workload feed --seeds 100        consumers that resume at cursors
   tutti sim --workload requests --seeds 100    requests by topic
   tutti sim --workload backpressure            backlogs and slow readers
   tutti sim --workload steady --seeds 100      delays and bytes under mild loss

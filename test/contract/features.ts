@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual as equal } from 'node:util'
-import { TopicBus } from 'tutti/bus'
+import { type CursorMessage, type CursorSubscription, TopicBus } from 'tutti/bus'
 import { leader } from 'tutti/leader'
 import { ReplicatedMap } from 'tutti/map'
 import { TuttiStore } from 'tutti/rate-limit'
@@ -11,9 +11,21 @@ import { runOnce } from 'tutti/run-once'
 import { shards } from 'tutti/shards'
 import { transactions } from 'tutti/transactions'
 import { type Row, refused } from './row.js'
+import { OUTAGE_MS } from './site.js'
 
 const BY_REPLICATE = { byzantine: refused('`replicate`') }
 const BY_SEND = { byzantine: refused('`send`') }
+const NO_LOG = refused('the option `log`', 'ERR_TUTTI_OPTION')
+const WITH_LOGS = { default: NO_LOG, servers: NO_LOG, ...BY_REPLICATE }
+
+const upTo = (count: number): number[] => Array.from({ length: count }, (_, i) => i)
+
+/** Returns the next messages of a subscription, and leaves it open. */
+async function take(subscription: CursorSubscription, count: number): Promise<CursorMessage[]> {
+  const [iterator, messages] = [subscription[Symbol.asyncIterator](), []]
+  while (messages.length < count) messages.push((await iterator.next()).value)
+  return messages
+}
 
 /** Two indexes share each account. */
 const LEDGER = {
@@ -104,6 +116,67 @@ export const FEATURES: Row[] = [
       site.kill('a')
       const { value } = await site.until(new TopicBus(c).subscribe('quotes.*')[Symbol.asyncIterator]().next())
       return value.data === 12
+    },
+  },
+  {
+    promise:
+      'A subscription with [`from`](../guides/topics.md#resuming) resumes at its cursor after a power cut of all hosts',
+    except: WITH_LOGS,
+    async play(site) {
+      const [a, , c] = await site.open()
+      const subscription = new TopicBus(c).subscribe('line.*', { from: 'start' })
+      const bus = new TopicBus(a)
+      await site.until(Promise.all(upTo(10).map(i => bus.publish('line.1', i))))
+      const stored = await site.until(take(subscription, 4))
+      site.kill('abc', { losesPower: true })
+      await site.until(site.boot('abc'))
+      await site.until(new TopicBus(site.groups.b).publish('line.2', 10))
+      const resumed = new TopicBus(site.groups.c).subscribe('line.*', { from: stored.at(-1)!.cursor })
+      stored.push(...(await site.until(take(resumed, 7))))
+      return equal(
+        stored.map(({ data }) => data),
+        upTo(11),
+      )
+    },
+  },
+  {
+    promise: 'A subscription with `from` misses no message while the network of its member is down for a few seconds',
+    except: WITH_LOGS,
+    async play(site) {
+      const [a, , c] = await site.open()
+      const taking = take(new TopicBus(c).subscribe('line.*', { from: 'now' }), 4)
+      const bus = new TopicBus(a)
+      await site.until(bus.publish('line.1', 0))
+      site.partition(site.on('c'))
+      await site.until(bus.publish('line.1', 1))
+      await site.run(OUTAGE_MS)
+      await site.until(bus.publish('line.1', 2))
+      await site.untilWhole()
+      await site.until(bus.publish('line.1', 3))
+      return equal(
+        (await site.until(taking)).map(({ data }) => data),
+        upTo(4),
+      )
+    },
+  },
+  {
+    promise: 'A subscription with `from` that has stopped reading holds up no publisher, and gets every message later',
+    except: WITH_LOGS,
+    async play(site) {
+      const [a, , c] = await site.open({ limits: { windowBytesMax: 16_384 } })
+      const subscription = new TopicBus(c).subscribe('line.*', { from: 'now', highWaterMark: 2 })
+      const [bus, { id }] = [new TopicBus(a), a.view]
+      // More than a sender's window.
+      const text = 'x'.repeat(1_000)
+      if (!(await site.resolves(Promise.all(upTo(100).map(i => bus.publish('line.1', { i, text })))))) return false
+      const messages = await site.until(take(subscription, 100))
+      return (
+        a.view.id === id &&
+        equal(
+          messages.map(({ data }) => data.i),
+          upTo(100),
+        )
+      )
     },
   },
   {

@@ -112,6 +112,7 @@ const CALLS: Record<string, (options: object) => unknown> = {
   'the workload entries': WORKLOAD_OF.entries,
   'the workload streams': WORKLOAD_OF.streams,
   'the workload topics': WORKLOAD_OF.topics,
+  'the workload feed': WORKLOAD_OF.feed,
   'the workload requests': WORKLOAD_OF.requests,
   runW0: withoutRun(bench.runW0, `bytes ${LENGTH}`),
   runW1: withoutRun(bench.runW1, `bytes trains ${LENGTH}`),

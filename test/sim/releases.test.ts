@@ -31,7 +31,7 @@ describe.runIf(hasRelease(PREVIOUS_RELEASE))('the previous release', { tags: 'sl
     expect((await runWorkload(workloadOf({ release }), 1, SOAK ? 10 : 1)).failed).toEqual([])
   })
 
-  test.each(['state', 'recovery', 'outages'] as const)('is replaced on servers with logs in %s', async name => {
+  test.each(['state', 'recovery', 'outages', 'feed'] as const)('is replaced on servers with logs in %s', async name => {
     const release = await loadRelease(buildRelease(PREVIOUS_RELEASE))
     const workload = WORKLOAD_OF[name]({ release, servers: 3, logs: true })
     const { failed, figures } = await runWorkload(workload, 1, SOAK ? 40 : 1)

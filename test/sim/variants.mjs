@@ -31,12 +31,15 @@ export const VARIANTS = Object.keys(FLAGS)
 const IMPOSSIBLE = {
   byzantine: ['--voters-max', '--servers'],
   recovery: ['--no-logs'],
+  feed: ['--no-logs'],
   lineages: ['--logs', '--voters-max'],
 }
 
-/** The members of `recovery` always keep logs, so its variant `logs` would be the plain one. */
+/** By workload: the variants that would repeat another one, because it always has logs, or three servers. */
+const REDUNDANT = { recovery: ['logs'], feed: ['logs', 'seats', 'mixed-seats'] }
+
 export const isPossible = (workload, variant) =>
-  !FLAGS[variant].some(flag => IMPOSSIBLE[workload]?.includes(flag)) && (workload !== 'recovery' || variant !== 'logs')
+  !FLAGS[variant].some(flag => IMPOSSIBLE[workload]?.includes(flag)) && !REDUNDANT[workload]?.includes(variant)
 
 /** Builds the release that the variant needs from the git history. */
 export async function flagsOf(variant) {

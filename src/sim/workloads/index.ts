@@ -3,6 +3,7 @@ import { backpressureWorkload } from './backpressure/run.js'
 import { type ByzantineWorkloadOptions, byzantineWorkload } from './byzantine/run.js'
 import { callsWorkload } from './calls/run.js'
 import { entriesWorkload } from './entries/run.js'
+import { feedWorkload } from './feed/run.js'
 import { lineagesWorkload } from './lineages/run.js'
 import { machinesWorkload } from './machines/run.js'
 import { messageWorkload } from './messages/campaign.js'
@@ -37,4 +38,5 @@ export const WORKLOAD_OF = {
   backpressure: backpressureWorkload,
   steady: steadyWorkload,
   byzantine: byzantineWorkload,
+  feed: feedWorkload,
 } satisfies Record<string, (options: ScheduleOptions & ByzantineWorkloadOptions) => Workload>

@@ -4,6 +4,7 @@ import { callMutants } from './call-mutants.mjs'
 import { channelMutants } from './channel-mutants.mjs'
 import { commitMutants } from './commit-mutants.mjs'
 import { congestionMutants } from './congestion-mutants.mjs'
+import { consumerMutants } from './consumer-mutants.mjs'
 import { contractMutants } from './contract-mutants.mjs'
 import { delayMutants } from './delay-mutants.mjs'
 import { deliveryMutants } from './delivery-mutants.mjs'
@@ -89,6 +90,7 @@ export const mutants = [
   ...majorityMutants,
   ...mapMutants,
   ...serveMutants,
+  ...consumerMutants,
   ...contractMutants,
   ...shardMutants,
   ...callMutants,

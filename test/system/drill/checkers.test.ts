@@ -20,6 +20,15 @@ const view = (names: string[], atMs: number, lineage: string, id: number): Entry
 const grant = (name: string, atMs: number, token: string) => by(name, atMs, { type: 'grant', token })
 const read = (sinceMs: number, a: number, damaged: string[] = []) =>
   by('b', sinceMs + 5, { type: 'read', sinceMs, counts: { a }, damaged })
+/** A consumer stores the events `before`, is killed, and stores the events `after`. An event is a letter. */
+const consumer = (name: string, before: string, after = ''): Entry[] => [
+  by(name, 50, { type: 'subscribe', from: 'start' }),
+  ...[...before, ...after].map((id, i) => ({
+    ...by(name, 500 + i, { type: 'consume', id, cursor: `cursor of ${id}` }),
+    process: `${name}#${i < before.length ? 1 : 2}`,
+  })),
+]
+const published = (id: string, atMs = 400) => by('a', atMs, { type: 'publish', id })
 
 interface Change {
   readonly program?: Program
@@ -99,6 +108,11 @@ const BROKEN: [keyof typeof CHECKERS, string, Change][] = [
   ['no-lost-write', 'a count that is given twice', { add: [by('a', 300, { type: 'write', key: 'a', count: 1, sinceMs: 200 })] }],
   ['no-invented-write', 'a write that is applied twice', { add: [read(200, 2)] }],
   ['no-invented-write', 'a damaged value', { add: [read(200, 1, ['a'])] }],
+  ['one-sequence', 'a gap after a restart', { add: [...consumer('a', 'xyz'), ...consumer('b', 'x', 'z')] }],
+  ['one-sequence', 'a duplicate after a restart', { add: consumer('b', 'xy', 'yz') }],
+  ['one-sequence', 'an event that the others never get', { add: [...consumer('a', 'xz'), ...consumer('b', 'xy')] }],
+  ['no-lost-event', 'an event that all consumers skip', { add: [published('y'), ...consumer('a', 'xz')] }],
+  ['no-lost-event', 'a consumer that gets nothing', { add: [published('x'), ...consumer('a', 'x'), ...consumer('b', '')] }],
   ['no-exit', 'a crash', { add: [by('c', 35_000, { type: 'stop', how: 'exit code 1', isPlanned: false })] }],
   ['recovery', 'a member that returns late', { idle: ['c', 5_000, 30_000] }],
   ['recovery', 'lineages that never merge', { program: 'lan', fault: REJECT, add: SPLIT }],
@@ -119,6 +133,7 @@ const ALLOWED: [string, Change][] = [
   ['going on without either end of a broken path', { fault: { ...DEAF, peer: 0 }, idle: ['a', 5_000, 21_000] }],
   ['standing still without a majority', { fault: { kind: 'carrier', hosts: [0, 1, 2] }, idle: ['abc', 5_000, 21_000] }],
   ['a second holder beside a stopped one', { add: [by('a', 6_100, { type: 'pause', ms: 850 }), grant('b', 6_900, '6')] }],
+  ['a consumer that resumes, and lacks an event after the end', { add: [published('y'), published('z', 35_001), ...consumer('a', 'xyz'), ...consumer('b', 'x', 'y')] }],
   ['a read that overlaps a write', { add: [read(108, 0), read(200, 1)] }],
   ["a quorum without a misled survivor's last message", { program: 'lan', fault: REJECT, add: [...unheard('c'), ...SURVIVAL] }],
   ['a safe message that is lost with a warning', { program: 'lan', fault: REJECT, add: [...unheard('c', true), ...SURVIVAL, GIVING_WAY] }],

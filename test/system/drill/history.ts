@@ -14,6 +14,9 @@ export type Observation =
   | { type: 'read'; counts: Record<string, number>; damaged: string[]; sinceMs: number }
   | { type: 'grant'; token: string }
   | { type: 'release'; token: string }
+  | { type: 'publish'; id: string }
+  | { type: 'subscribe'; from: string }
+  | { type: 'consume'; id: string; cursor: string }
   | { type: 'books'; version: number; balances: Record<string, number> }
   | { type: 'conviction'; member: string }
   | { type: 'account'; balance: number; held: string[] }

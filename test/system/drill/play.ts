@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { noLostEvent } from './checkers/feed.js'
 import { conservedMoney } from './checkers/money.js'
 import { RECOVERY_MS, unrecovered } from './checkers/progress.js'
 import { settledTrace } from './checkers/trace.js'
@@ -75,6 +76,7 @@ async function settle(site: Site): Promise<void> {
   if (['lan', 'transfers'].includes(site.layout.program))
     await site.each(membersOn(site.layout), member => member.signal('SIGUSR2'))
   await delay(500)
-  const isSettled = (history: DrillHistory) => [...settledTrace(history), ...conservedMoney(history)].length === 0
+  const isSettled = (history: DrillHistory) =>
+    [...settledTrace(history), ...conservedMoney(history), ...noLostEvent(history)].length === 0
   await within(RECOVERY_MS, () => isSettled(site.history()), 2_000)
 }

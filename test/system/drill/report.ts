@@ -12,7 +12,17 @@ export interface Outcome extends Judgement {
 }
 
 /** The entries that are rare enough for a person to read. */
-const TIMELINE: readonly Entry['type'][] = ['start', 'stop', 'note', 'stall', 'fault', 'healed', 'calm', 'end']
+const TIMELINE: readonly Entry['type'][] = [
+  'start',
+  'stop',
+  'subscribe',
+  'note',
+  'stall',
+  'fault',
+  'healed',
+  'calm',
+  'end',
+]
 
 /** A line for the run. A failed one adds the first violation of each checker, and the command that repeats it. */
 export function reportOf({ schedule, history, violations, exceptions, folder }: Outcome, command?: string): string {

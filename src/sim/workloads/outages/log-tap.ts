@@ -34,7 +34,7 @@ export function tapLog(log: LogPort, note: (observation: OutageObservation) => v
 }
 
 /** Passes all other properties on, also optional ones, which a wrapper could omit unnoticed. */
-function overriding<T extends object>(target: T, overrides: Partial<T>): T {
+export function overriding<T extends object>(target: T, overrides: Partial<T>): T {
   return new Proxy(target, {
     get(_, key) {
       const value = overrides[key as keyof T] ?? target[key as keyof T]

@@ -1,6 +1,7 @@
 import { type Judgement, judge } from '../../../../src/sim/cluster/checker.js'
 import type { DrillHistory } from '../history.js'
 import { noExit } from './exits.js'
+import { noLostEvent, oneSequence } from './feed.js'
 import { LINEAGE_EXCEPTIONS, oneLineage } from './lineage.js'
 import { oneHolder, risingTokens } from './lock.js'
 import { noInventedWrite, noLostWrite } from './map.js'
@@ -15,6 +16,8 @@ export const CHECKERS = {
   'rising-tokens': risingTokens,
   'no-lost-write': noLostWrite,
   'no-invented-write': noInventedWrite,
+  'one-sequence': oneSequence,
+  'no-lost-event': noLostEvent,
   'equal-books': equalBooks,
   'no-conviction': noConviction,
   'one-outcome': oneOutcome,

@@ -1,6 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { TopicBus } from 'tutti/bus'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
+import { consume } from './consumer.mjs'
 import { note, nowMs, record } from './journal.mjs'
 
 const CALL_MS_MAX = 10_000
@@ -17,7 +19,7 @@ export async function repeat(task, pauseMs, call) {
   }
 }
 
-/** Keeps writing to a map, reading it and taking a lock. */
+/** Keeps writing to a map, reading it, taking a lock, and publishing and consuming events. */
 export async function work(group) {
   const { name } = group.self
   const [counts, documents] = await Promise.all(['counts', 'documents'].map(map => ReplicatedMap.open(group, map)))
@@ -62,4 +64,15 @@ export async function work(group) {
     record('done', { task: 'read', sinceMs })
   })
   repeat('lock', 50, (signal, sinceMs) => lock(group, 'printer', lease => hold(lease, sinceMs), { signal }))
+
+  // The previous release has no cursors.
+  if (!('feed' in group.internals)) return
+  const bus = new TopicBus(group)
+  let events = 0
+  repeat('publish', 100, async () => {
+    const id = `${process.env.DRILL_PROCESS} ${++events}`
+    await bus.publish(`events.${name}`, id)
+    record('publish', { id })
+  })
+  await consume(bus)
 }

@@ -1,0 +1,10 @@
+/** Edits that give a subscription with `from` another sequence than the log has; see mutants.mjs. */
+export const consumerMutants = [
+  {
+    name: "from: 'start' takes the longest history among the servers that happen to answer",
+    file: 'src/services/feed/page-client.ts',
+    find: '(haveAllRefused || refusals.some(({ index }) => index === 0))',
+    replace: 'refusals.length > 0',
+    tests: ['test/integrations/topics-oldest.test.ts'],
+  },
+]
