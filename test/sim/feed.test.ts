@@ -110,6 +110,7 @@ test.each([
   async (options, seed) => {
     const { failed, figures } = await runWorkload(feedWorkload(options), seed, byTier(1, 3, 50))
     expect(failed).toEqual([])
+    expect(figures['of them kept files']).toBeGreaterThan(0)
     expect(figures['consumed messages']).toBeGreaterThan(figures['logged messages'])
   },
 )

@@ -103,7 +103,10 @@ class FeedRun implements FeedStage {
 
   #judge(): OwnVerdict {
     const history = this.#history
+    const files = [...this.#disks].flatMap(([host, nth]) => [...this.#cluster.sim.disk(host, `log${nth}`).files.keys()])
     const figures = {
+      'files in the logs': files.length,
+      'of them kept files': files.filter(path => path.startsWith('kept/')).length,
       'logged messages': history.log.length,
       'consumed messages': history.consumers.reduce((sum, { receipts }) => sum + receipts.length, 0),
     }
