@@ -63,6 +63,10 @@ export class FeedApplication implements Application {
     else this.#disturbConsumer()
   }
 
+  get #reaches(): number[] {
+    return this.#stage.reachesIn(this.process.group!.view)
+  }
+
   async #open(options: JoinOptions): Promise<void> {
     const { process } = this
     const { model } = this.#stage
@@ -146,7 +150,7 @@ export class FeedApplication implements Application {
       return consumer.cursor
     }
     if (kind === 'start' || kind === 'cursor') {
-      consumer.beginning = { is: 'start', index: Infinity }
+      consumer.beginning = { is: 'start', index: Infinity, reaches: this.#reaches }
       return 'start'
     }
     const ageMs = kind === 'now' ? 0 : random.pick([200, 2_000, 6_000, 60_000])
@@ -168,9 +172,12 @@ export class FeedApplication implements Application {
   }
 
   #store(consumer: Consumer, cursor: string): void {
-    // A log only shrinks, so it has reached back at least as far when the subscription asked.
-    if (consumer.cursor === undefined && consumer.beginning!.is === 'start')
-      consumer.beginning!.index = Math.min(...this.#stage.reachesIn(this.process.group!.view))
+    const { beginning } = consumer
+    if (consumer.cursor === undefined && beginning?.is === 'start') {
+      // The longest log may have been trimmed after the subscription had chosen it.
+      const trimmed = this.#reaches.filter(reach => !beginning.reaches.includes(reach))
+      beginning.index = Math.max(Math.min(...this.#reaches), ...trimmed)
+    }
     consumer.cursor = cursor
   }
 
@@ -179,8 +186,7 @@ export class FeedApplication implements Application {
     const { code } = error
     if (!process.isRunning || isRefusalOfLeaver(error, process)) return
     const index = subscription.cursor === undefined ? undefined : indexOf(subscription.cursor)
-    const reaches = this.#stage.reachesIn(process.group!.view)
-    consumer.refusals.push({ process: process.id, atMs: this.#stage.nowMs, code, index, reaches })
+    consumer.refusals.push({ process: process.id, atMs: this.#stage.nowMs, code, index, reaches: this.#reaches })
     this.#note(`${consumer.name} ends: ${error.message}`)
     this.#subscriptions.delete(consumer)
     consumer.isLive = code === 'ERR_TUTTI_UNSUPPORTED'
