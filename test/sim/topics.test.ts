@@ -165,6 +165,15 @@ test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
     'says that nobody has',
     ({ calls }) => assign(calls[1], { outcome: 'ERR_TUTTI_EXCLUDED: no' }),
   ],
+  [
+    'topic-at-most-once',
+    'received 6 twice',
+    ({ receipts, calls, processes }) => {
+      assign(calls[6], { isLookedUp: true, outcome: 'resolved' })
+      processes[0].life++
+      receipts.push({ ...receipts[5], token: 7n })
+    },
+  ],
   ['topic-no-gap', "did not receive 1, and emitted no 'missed'", ({ receipts }) => receipts.splice(1, 1)],
   ['subscription-stream', 'a gap or a repeat', ({ yields }) => yields.splice(1, 1)],
   ['subscription-stream', 'a gap or a repeat', ({ yields, got }) => yields.push(got(6))],
@@ -224,6 +233,17 @@ test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
     ({ calls, processes }) =>
       assign(processes[0], { life: 1 }) &&
       assign(calls[6], { outcome: 'ERR_TUTTI_FATE_UNKNOWN: although it was queued' }),
+  ],
+  [
+    'topic-refusal',
+    'although the group has logs',
+    ({ calls, processes }) =>
+      assign(processes[0], { life: 1 }) &&
+      assign(calls[6], {
+        isAtMostOnce: true,
+        isLookedUp: true,
+        outcome: 'ERR_TUTTI_FATE_UNKNOWN: although the group has logs',
+      }),
   ],
   ['topic-termination', 'still waits for 3', ({ calls }) => assign(calls[3], { outcome: undefined })],
   ['topic-termination', 'never received 6', ({ receipts }) => receipts.pop()],

@@ -136,6 +136,7 @@ export class Attempts implements OwnWatcher {
     for (const list of doubtful)
       try {
         if (await lookUp(list)) checked.add(list)
+        else cause = this.#channel.group.internals.lifecycle.error
       } catch (error) {
         cause = error
       }
@@ -145,7 +146,7 @@ export class Attempts implements OwnWatcher {
       if (error === undefined || (isChecked && attempt.state === 'arrived')) transmission.resolve()
       else if (error === this.#unsent) transmission.onMissing()
       else if (isChecked || hasCode(error, 'ERR_TUTTI_EXCLUDED')) transmission.onMissing(notInLog())
-      else transmission.reject(isDoubt(error) && cause !== undefined ? notLookedUp(cause) : error)
+      else transmission.reject(isDoubt(error) ? notLookedUp(cause) : error)
     }
     this.#interruptedCount = 0
     this.#review()

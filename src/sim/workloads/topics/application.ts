@@ -268,7 +268,9 @@ export class TopicsApplication implements Application {
     result.then(
       () => end(outcomeOf(atCall, standing())),
       (error: TuttiError) => {
-        const hasEnded = this.process.isLeaving || isRefusalOfLeaver(error, this.process)
+        // A member that has closed cannot look its messages up, and gives that as the cause.
+        const refusals = [error, (error.cause ?? error) as TuttiError]
+        const hasEnded = this.process.isLeaving || refusals.some(each => isRefusalOfLeaver(each, this.process))
         end(hasEnded ? 'ended' : `${error.code}: ${error.message}`)
       },
     )
