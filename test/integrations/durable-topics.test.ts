@@ -188,8 +188,8 @@ describe('with logs, a publish is in the log once', () => {
     expect(await history()).toEqual(['tick', 'tick'])
   })
 
-  const seeds = Array.from({ length: Number(process.env.SEEDS ?? byTier(1, 9, 300)) }, (_, i) => i + 1)
-  test.each(seeds)('and in order, under random faults (seed %i)', async seed => {
+  const seeds = Array.from({ length: byTier(1, 9, 300) }, (_, i) => i + 1)
+  test.for(seeds)('and in order, under random faults (seed %i)', { tags: 'slow' }, async seed => {
     const random = new SeededRandom(seed)
     const form = Object.values(FORMS)[seed % 3]
     const { world, servers, client, bus, restart, history } = await site(form, seed)

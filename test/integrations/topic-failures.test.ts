@@ -158,12 +158,13 @@ describe('publish', () => {
     expect(await Promise.race([outcomeOf(bus.publish('x', 0)), setImmediate('waits')])).toBe('ERR_TUTTI_OVERFLOW')
   })
 
-  test.for<[PublishOptions, string, number]>([
-    [{}, 'ERR_TUTTI_FATE_UNKNOWN', 1],
-    [RETAIN, 'ERR_TUTTI_FATE_UNKNOWN', 1],
-    [QUEUE, 'resolved', 2],
-  ])('with %o and a message in doubt ends as %s, and has %i arrivals', async ([options, outcome, arrivals]) => {
-    const { sim, a, c, join, heal } = await world({ log: { dir: 'log' } })
+  test.for<[PublishOptions, JoinOptions, string, number]>([
+    [{}, {}, 'ERR_TUTTI_FATE_UNKNOWN', 1],
+    [RETAIN, {}, 'ERR_TUTTI_FATE_UNKNOWN', 1],
+    [QUEUE, {}, 'resolved', 2],
+    [QUEUE, { log: { dir: 'log' } }, 'resolved', 1],
+  ])('with %o and %o, a message in doubt ends as %s with %i arrivals', async ([options, group, outcome, arrivals]) => {
+    const { sim, a, c, join, heal } = await world(group)
     const received: unknown[] = []
     a.subscribe('x', data => received.push(data))
     await sim.until(c.publish('open', 1, RETAIN))
@@ -172,9 +173,8 @@ describe('publish', () => {
     await sim.run(3_000)
     // After another view, the group no longer tells c which of its messages were delivered.
     sim.partition(['c'])
-    sim.crash('b')
-    await sim.run(1_000)
-    await join('b')
+    const visitor = await join('d', { voter: false, log: undefined })
+    await sim.until(visitor.leave())
     await heal()
     expect([await sim.until(published), received.length]).toEqual([outcome, arrivals])
   })

@@ -191,4 +191,32 @@ export const topicMutants = [
     replace: 'void 0',
     tests: ['test/integrations/topic-loops.test.ts'],
   },
+  {
+    name: 'bus: confirms a message that is not durable',
+    file: 'src/integrations/bus/publisher.ts',
+    find: 'isDurable: durable && ',
+    replace: 'isDurable: !durable && ',
+    tests: ['test/integrations/durable-topics.test.ts'],
+  },
+  {
+    name: 'bus: takes an unsafe message in the log for an equal safe one',
+    file: 'src/integrations/bus/publisher.ts',
+    find: 'attempts?.onOffered(message.sharedBytes())',
+    replace: 'void attempts',
+    tests: ['test/integrations/durable-topics.test.ts'],
+  },
+  {
+    name: 'bus: completes a split message ahead of those that it repeats',
+    file: 'src/runtime/send-manager.ts',
+    find: 'split !== undefined && isMatch(split)',
+    replace: 'split !== undefined && !isMatch(split)',
+    tests: ['test/integrations/durable-topics.test.ts'],
+  },
+  {
+    name: 'bus: repeats a message that the log has',
+    file: 'src/integrations/bus/attempts.ts',
+    find: "isChecked && attempt.state === 'arrived'",
+    replace: "isChecked && attempt.state === 'absent'",
+    tests: ['test/integrations/durable-topics.test.ts'],
+  },
 ]
