@@ -98,7 +98,7 @@ export class PageClient {
   async #fetch(query: PageQuery): Promise<Page | undefined> {
     while (query.isWanted()) {
       const start = query.start()
-      const [servers, unidentified] = this.#servers()
+      const [servers] = this.#servers()
       const refusals: Refusal[] = []
       for (const server of servers) {
         const reply = await this.#ask(server, query, start[0] === 'oldest' ? PROBE : undefined)
@@ -109,7 +109,7 @@ export class PageClient {
         if (answer[0] === 'expired' || answer[0] === 'unknown')
           refusals.push({ server, kind: answer[0], index: answer[1] })
       }
-      const haveAllRefused = refusals.length > 0 && refusals.length === servers.length + unidentified
+      const haveAllRefused = refusals.length > 0 && this.#haveAllRefused(refusals)
       // A server that cannot tell now may have the longest history.
       if (start[0] === 'oldest' && (haveAllRefused || refusals.some(({ index }) => index === 0))) {
         const { server } = refusals.reduce((best, each) => (each.index < best.index ? each : best))
@@ -120,12 +120,19 @@ export class PageClient {
         throw cursorError(
           start,
           isExpired,
-          servers.map(({ name }) => name),
+          refusals.map(({ server }) => server.name),
         )
       }
       await new Promise<void>(resolve => this.#context.driver.after(RETRY_MS, resolve))
     }
     return undefined
+  }
+
+  /** A server may have joined while the others were asked. */
+  #haveAllRefused(refusals: readonly Refusal[]): boolean {
+    const [servers, unidentified] = this.#servers()
+    const refusers = new Set(refusals.map(({ server }) => server.incarnation))
+    return servers.length > 0 && unidentified === 0 && servers.every(({ incarnation }) => refusers.has(incarnation))
   }
 
   #pageIn({ answer, runs }: Reply, { incarnation }: Peer): Page | undefined {
