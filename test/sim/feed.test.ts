@@ -25,6 +25,7 @@ const refused = (index: number | undefined, reaches: number[], code = 'CURSOR') 
 const LOG = TOPICS.map((_, number) => placed(number))
 const WITHOUT_NEWS = LOG.toSpliced(2, 1)
 const SHORT = { keepsAll: false }
+const EXPIRED = { outcome: 'ERR_TUTTI_FATE_UNKNOWN', cause: 'ERR_TUTTI_CURSOR' }
 const AT_20 = { beginning: { is: 'cursor', index: 20 } } as const
 const AT_A_TIME = { beginning: { is: 'time', atMs: 500 } } as const
 const TRIMMED = { beginning: { is: 'start', index: 10 } } as const
@@ -71,7 +72,8 @@ const BROKEN: [checker: string, what: string, ...Change][] = [
   ['feed-justified-error', 'a refusal beside an upgraded server', refused(20, [0], 'UNSUPPORTED'), SHORT],
   ['publish-once', 'a repeated message', {}, { log: [...LOG, placed(2, 60)] }],
   ['publish-once', 'a lost durable message', {}, { log: WITHOUT_NEWS }],
-  ['publish-known-fate', 'an unknown fate', {}, {}, { outcome: 'ERR_TUTTI_FATE_UNKNOWN' }],
+  ['publish-known-fate', 'an unknown fate', {}, SHORT, { outcome: 'ERR_TUTTI_FATE_UNKNOWN' }],
+  ['publish-known-fate', 'a failed lookup although the logs must have everything', {}, {}, EXPIRED],
 ]
 
 // biome-ignore format: one case a line
@@ -86,6 +88,7 @@ const ALLOWED: [what: string, ...Change][] = [
   ['a refusal by older servers', refused(20, [], 'UNSUPPORTED')],
   ['the loss of a message that was not durable', {}, { log: WITHOUT_NEWS }, { isDurable: false }],
   ['a repetition by the previous release', {}, { log: [...LOG, placed(2, 60)] }, { isOld: true }],
+  ['an unknown fate that the logs no longer show', {}, SHORT, EXPIRED],
   ['an unknown fate at a member that leaves', {}, {}, { outcome: 'ERR_TUTTI_FATE_UNKNOWN', wasLeaving: true }],
 ]
 

@@ -99,6 +99,7 @@ export class FeedApplication implements Application {
     this.#bus!.publish(topic, data, options).then(
       () => settle('resolved'),
       (error: TuttiError) => {
+        publication.cause = (error.cause as TuttiError | undefined)?.code
         publication.wasLeaving = this.process.isLeaving || isDiskFailure(error)
         settle(error.code ?? error.message)
       },

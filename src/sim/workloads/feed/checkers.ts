@@ -2,8 +2,15 @@ import { at, type WorkloadCheckers } from '../../cluster/checker.js'
 import { matches } from '../topics/history.js'
 import type { Consumer, FeedHistory, Placed, Refusal } from './history.js'
 
-export const FEED_EXCEPTIONS = ['a position that no log has', 'only older servers', 'an older publisher'] as const
+export const FEED_EXCEPTIONS = [
+  'a position that no log has',
+  'only older servers',
+  'an older publisher',
+  'a lookup that no log can serve',
+] as const
 type FeedException = (typeof FEED_EXCEPTIONS)[number]
+
+const LOOKUP_ERRORS = ['ERR_TUTTI_CURSOR', 'ERR_TUTTI_UNSUPPORTED']
 
 export const FEED_CHECKERS: WorkloadCheckers<FeedHistory, FeedException> = {
   /** A consumer gets only what the final log has at that index, and only what it has asked for. */
@@ -80,12 +87,14 @@ export const FEED_CHECKERS: WorkloadCheckers<FeedHistory, FeedException> = {
     }
   },
 
-  /** A publisher looks a doubtful message up, so a call rejects only if its member leaves. */
-  *'publish-known-fate'({ publications }) {
+  /** A publisher looks a doubtful message up, so a call rejects only if its member leaves or the lookup fails. */
+  *'publish-known-fate'({ publications, keepsAll }) {
     for (const [number, publication] of publications.entries()) {
-      const { process, isOld, outcome = 'resolved', wasLeaving } = publication
+      const { process, isOld, outcome = 'resolved', cause, wasLeaving } = publication
       if (outcome === 'resolved' || wasLeaving) continue
-      yield isOld ? 'an older publisher' : { process, what: `got ${outcome} for message ${number} ${at(publication)}` }
+      if (isOld) yield 'an older publisher'
+      else if (!keepsAll && LOOKUP_ERRORS.includes(cause!)) yield 'a lookup that no log can serve'
+      else yield { process, what: `got ${outcome} for message ${number}, which it published ${at(publication)}` }
     }
   },
 }

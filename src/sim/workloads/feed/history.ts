@@ -9,6 +9,8 @@ export interface Publication {
   readonly isOld: boolean
   /** 'resolved', or the code of its error. Undefined while it waits, and if its process has ended first. */
   outcome?: string
+  /** The code of the error's cause. */
+  cause?: string | undefined
   /** Whether it was rejected while its member was leaving or stopping. */
   wasLeaving?: boolean
 }
