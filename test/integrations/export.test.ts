@@ -1,9 +1,10 @@
 import type { Group, Waiting } from 'tutti'
-import { type Export, type Exported, type ExportStream, exportTo } from 'tutti/export'
+import { type Export, type ExportStream, exportTo } from 'tutti/export'
 import { SeededRandom, type Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { ExportBacklog } from '../../src/integrations/export/backlog.js'
 import { HERE, THERE } from '../setup/namesakes.js'
+import { TestStream } from '../setup/test-stream.js'
 import { listen, membersOf, newWorld } from '../setup/world.js'
 import { SOAK } from '../tier.js'
 import { allowWarnings, guardedLogger } from '../warnings/warnings.js'
@@ -12,49 +13,10 @@ let sim: Simulation
 let stream: TestStream
 beforeEach(() => {
   sim = newWorld()
-  stream = new TestStream()
+  stream = new TestStream(sim)
 })
 
 const SAFE = { order: 'total', safe: true } as const
-
-/** Refuses tokens that do not rise, as Redis does. Every call takes some simulated milliseconds, before and after its effect. */
-class TestStream implements ExportStream {
-  readonly name = 'test'
-  readonly messages: Exported[] = []
-  readonly #random = new SeededRandom(3)
-  /** A stream that is down answers no call until it is up again. */
-  isDown = false
-  failure: Error | undefined
-
-  get texts(): string[] {
-    return this.messages.map(({ data }) => Buffer.from(data).toString())
-  }
-
-  async last(): Promise<bigint> {
-    await this.#delay()
-    const last = this.#last
-    await this.#delay()
-    return last
-  }
-
-  async append(messages: readonly Exported[]): Promise<number> {
-    await this.#delay()
-    if (this.failure !== undefined) throw this.failure
-    const later = messages.filter(({ token }) => token > this.#last)
-    this.messages.push(...later)
-    await this.#delay()
-    return later.length === messages.length ? later.length : 0
-  }
-
-  get #last(): bigint {
-    return this.messages.at(-1)?.token ?? 0n
-  }
-
-  async #delay(): Promise<void> {
-    do await sim.sleep(this.#random.next() % 10)
-    while (this.isDown)
-  }
-}
 
 /** The safe messages in total order that a member has received. */
 function received(group: Group): string[] {

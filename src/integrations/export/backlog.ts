@@ -16,19 +16,38 @@ const OVERHEAD_BYTES = 200
 /** Number of messages in one part of an encoded backlog. */
 const PART_MESSAGES = 256
 
-const sizeOf = ({ data }: Exported): number => data.length + OVERHEAD_BYTES
+/** @internal */
+export const sizeOf = ({ data }: Exported): number => data.length + OVERHEAD_BYTES
+
+/** The backlog may lack the messages after one token, and up to another. */
+export interface Hole {
+  readonly after: bigint
+  readonly upTo: bigint
+}
+
+/** What a group with logs adds to the head of a snapshot. The previous release neither writes nor reads it. */
+type LoggedHead = [holeAfter: bigint, holeUpTo: bigint, lost: bigint, seen: bigint]
+type Head = [stored: bigint, newest: bigint, ...(LoggedHead | [])]
+
+const NO_HOLE: Hole = { after: 0n, upTo: 0n }
+const min = (a: bigint, b: bigint): bigint => (a < b ? a : b)
+const max = (a: bigint, b: bigint): bigint => (a > b ? a : b)
 
 /**
  * The messages that are not yet known to be in the stream, in total order. Every member keeps them, so that any member
- * can take over the export.
+ * can take over the export. Those for which there is no room leave a hole. With logs, the writer reads the hole from
+ * the servers' history. Without logs, it skips the hole.
  */
 export class ExportBacklog {
   /** Every message up to this token is in the stream. */
   stored = 0n
   /** Token of the last message that was added here or at another member. */
   newest = 0n
-  /** Token of the last message that was removed because there was no room. */
-  dropped = 0n
+  /** With logs: the writer has last skipped messages up to this token. */
+  lost = 0n
+  #hole = NO_HOLE
+  /** The last restored snapshot accounts for all messages up to this token. */
+  #restoredUpTo = 0n
   #messages = new Fifo<Exported>()
   #bytes = 0
   /** The messages up to this token come from a lineage that the group does not continue. */
@@ -42,6 +61,12 @@ export class ExportBacklog {
     this.#onLoss = onLoss
   }
 
+  /** Undefined if the backlog has every message that the stream lacks. */
+  get hole(): Hole | undefined {
+    const { after, upTo } = this.#hole
+    return upTo > this.stored ? { after: max(after, this.stored), upTo } : undefined
+  }
+
   /** Adds the next message. If there is no room, removes the oldest ones. */
   add(message: Exported): void {
     if (message.token <= this.newest) return
@@ -50,7 +75,7 @@ export class ExportBacklog {
     this.#bytes += sizeOf(message)
     this.#removeWhile(({ token }) => {
       if (this.#bytes <= this.#bytesMax) return false
-      this.dropped = token
+      this.#widenHole({ after: token - 1n, upTo: token })
       return true
     })
   }
@@ -65,28 +90,39 @@ export class ExportBacklog {
     this.#removeWhile(message => message.token <= token)
   }
 
+  /** Like `store`, but the stream lacks some of these messages for good. */
+  skip(token: bigint): void {
+    if (token > this.stored) this.lost = token
+    this.store(token)
+  }
+
   /** This member is now in a group whose other members may never have had the messages so far. */
   markInherited(): void {
     this.#inheritedUpTo = this.newest
   }
 
-  /** Returns the oldest messages: at most `count`, stopping once they reach `bytes` bytes. */
-  first(count: number, bytes: number): Exported[] {
-    const messages = this.#messages.peek(count)
+  /** Returns the oldest messages up to a token: at most `count`, stopping once they reach `bytes` bytes. */
+  first(count: number, bytes: number, upTo: bigint = this.newest): Exported[] {
+    const messages = this.#messages.peek(count).filter(({ token }) => token <= upTo)
     let end = 0
     for (let left = bytes; end < messages.length && left > 0; end++) left -= sizeOf(messages[end])
     return messages.slice(0, end)
   }
 
-  /** Encodes the backlog for a member that has missed messages. Later changes do not affect the result. */
-  snapshot(): Iterable<Uint8Array> {
-    return parts(this.stored, this.newest, this.#messages.peek())
+  /**
+   * Encodes the backlog for a member that has missed messages. Later changes do not affect the result.
+   * @param seen  with logs: the token of the last message of any channel that this member has received
+   */
+  snapshot(seen?: bigint): Iterable<Uint8Array> {
+    const { after, upTo } = this.#hole
+    const logged: LoggedHead | [] = seen === undefined ? [] : [after, upTo, this.lost, seen]
+    return parts([this.stored, this.newest, ...logged], this.#messages.peek())
   }
 
   /** Adopts another member's backlog, and keeps the local messages that are newer than it. */
-  restore(bytes: Uint8Array): void {
-    const [[stored, newest], ...others] = decodeMulti(bytes, { useBigInt64: true }) as Iterable<never> as [
-      [stored: bigint, newest: bigint],
+  restore(bytes: Uint8Array, isLogged = false): void {
+    const [[stored, newest, ...logged], ...others] = decodeMulti(bytes, { useBigInt64: true }) as Iterable<never> as [
+      Head,
       ...[token: bigint, from: string, data: Uint8Array][][],
     ]
     const messages = others.flat().map(([token, from, data]) => ({ token, from, data }))
@@ -95,15 +131,26 @@ export class ExportBacklog {
     if (this.#hasInherited && !messages.some(({ token }) => token === this.#inheritedUpTo)) this.#loseInherited()
     this.#merge(messages, newest)
     this.store(stored)
+    if (!isLogged) return
+    const [after, upTo, lost, seen] = logged.length === 0 ? this.#guessHead(newest, messages) : logged
+    const own = this.#hole
+    this.#hole = { after, upTo }
+    this.#widenHole({ after: max(own.after, newest), upTo: own.upTo })
+    this.lost = max(this.lost, lost)
+    this.#restoredUpTo = max(newest, seen)
   }
 
-  /** Adds the messages of the log, which may precede those that are here. */
-  async backfill(messages: AsyncIterable<Exported>, signal: AbortSignal): Promise<void> {
+  /**
+   * Adds the messages of the log, which may precede those that are here.
+   * @param trimmed  the log was trimmed up to this token after the restored snapshot had been taken, or 0n
+   */
+  async backfill(messages: AsyncIterable<Exported>, trimmed: bigint, signal: AbortSignal): Promise<void> {
     const logged = new ExportBacklog(this.#bytesMax)
     logged.store(this.stored)
     for await (const message of messages) logged.add(message)
     if (signal.aborted) return
-    if (logged.dropped > this.dropped) this.dropped = logged.dropped
+    this.#widenHole({ after: this.#restoredUpTo, upTo: trimmed })
+    this.#widenHole(logged.#hole)
     const read = logged.#messages.peek()
     if (read.length > 0)
       this.#merge([...this.#messages.peek().filter(({ token }) => token < read[0].token), ...read], logged.newest)
@@ -113,6 +160,24 @@ export class ExportBacklog {
   clear(): void {
     this.#removeWhile(() => true)
     this.newest = this.stored
+    this.#hole = NO_HOLE
+    this.#restoredUpTo = 0n
+  }
+
+  /** One hole covers all, so it can include messages that are here. */
+  #widenHole({ after, upTo }: Hole): void {
+    if (upTo <= after || upTo <= this.stored) return
+    const known = this.hole ?? { after, upTo }
+    this.#hole = { after: min(after, known.after), upTo: max(upTo, known.upTo) }
+    this.newest = max(this.newest, upTo)
+  }
+
+  /** A snapshot of the previous release does not tell whether it has a hole. It may have one if it is full. */
+  #guessHead(newest: bigint, messages: readonly Exported[]): LoggedHead {
+    const sizes = messages.map(sizeOf)
+    const room = sizes.reduce((left, size) => left - size, this.#bytesMax)
+    if (messages.length === 0) return [0n, newest, 0n, 0n]
+    return [0n, sizes.some(size => size > room) ? messages[0].token - 1n : 0n, 0n, 0n]
   }
 
   get #hasInherited(): boolean {
@@ -140,8 +205,8 @@ export class ExportBacklog {
   }
 }
 
-function* parts(stored: bigint, newest: bigint, messages: readonly Exported[]): Generator<Uint8Array, undefined> {
-  yield encode([stored, newest], { useBigInt64: true })
+function* parts(head: Head, messages: readonly Exported[]): Generator<Uint8Array, undefined> {
+  yield encode(head, { useBigInt64: true })
   for (let i = 0; i < messages.length; i += PART_MESSAGES) {
     const part = messages.slice(i, i + PART_MESSAGES).map(({ token, from, data }) => [token, from, data])
     yield encode(part, { useBigInt64: true })

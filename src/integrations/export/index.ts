@@ -7,9 +7,12 @@ import { refuseForeignGroup } from '../../base/foreign-group.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import type { ChannelMessage } from '../../log/channel-messages.js'
 import { APPROXIMATE, EXPORT_PREFIX, FOLLOWS } from '../../services/machines/contract.js'
+import { FEED, hasFeature } from '../../wire/features.js'
+import type { ChannelId } from '../../wire/channel-id.js'
 import { warn } from '../reporter.js'
 import { listenTo } from '../shared-listeners.js'
-import { ExportBacklog, type Exported } from './backlog.js'
+import { ExportBacklog, type Exported, type Hole } from './backlog.js'
+import { HistoryReader } from './history-reader.js'
 import type { ExportStream } from './stream.js'
 
 const OPTIONS = new Set(['backlogBytesMax'])
@@ -21,8 +24,8 @@ export type { Exported, ExportStream }
 
 export interface ExportOptions {
   /**
-   * Bytes of messages that each member keeps while the stream does not accept them. Beyond that, the oldest messages
-   * are dropped. Default: 32 MiB.
+   * Bytes of messages that each member keeps while the stream does not accept them. Beyond that, a group with logs
+   * reads the oldest messages from its history, and a group without logs drops them. Default: 32 MiB.
    */
   readonly backlogBytesMax?: number | undefined
 }
@@ -70,8 +73,14 @@ export class Export extends EventEmitter<ExportEvents> {
   readonly #stream: ExportStream
   readonly #backlog: ExportBacklog
   #group: Group | undefined
-  /** The backlog as a replicated state. Each change is the token up to which the stream has the messages. */
+  #channel: ChannelId | undefined
+  /**
+   * The backlog as a replicated state. Each change is the token up to which the stream has the messages. It is negated
+   * if the history lacked some of them. The previous release ignores such a change.
+   */
   #progress: Replica<ExportBacklog, bigint> | undefined
+  /** Open while this member writes the messages of the backlog's hole. */
+  #history: HistoryReader | undefined
   #close = (): void => {}
   #unwatch = (): void => {}
   #isClosed = false
@@ -135,6 +144,7 @@ export class Export extends EventEmitter<ExportEvents> {
     this.#isClosed = true
     this.#close()
     this.#unwatch()
+    this.#closeHistory()
     for (const reject of this.#flushes) reject(closed(this.#stream.name))
   }
 
@@ -142,10 +152,11 @@ export class Export extends EventEmitter<ExportEvents> {
     const group = 'group' in source ? source.group : source
     refuseForeignGroup(group)
     const lead = () => {
-      this.#isPositioned = false
+      this.#losePosition()
       void this.#write()
     }
     this.#group = group
+    this.#channel = source.channelId
     this.#hasGroupRestarted = group.internals.trackRestarts()
     group.internals.scope.adopt(this)
     const untap = source.events.tap(delivery => this.#onDelivery(delivery))
@@ -156,36 +167,54 @@ export class Export extends EventEmitter<ExportEvents> {
       this.#progress?.close()
     }
     if (this.#isClosed) return this.#close()
-    if (group.internals.durability !== undefined) this.#forgetOnExclusion(group)
+    if (this.#isLogged) this.#forgetOnExclusion(group)
     const backlog = this.#backlog
+    let mayWriterSkip = false
     this.#progress = await group.replicate<ExportBacklog, bigint>(EXPORT_PREFIX + this.#stream.name, {
       [APPROXIMATE]: true,
       initial: () => backlog,
+      // A writer of the previous release jumps over the hole, and does not say so.
+      beforeChange: (_, view) => {
+        mayWriterSkip = this.#isLogged && !hasFeature(view, FEED)
+      },
       apply: (_, stored, { token }) => {
         this.#followView()
         // Tokens only rise. If the stream is ahead of this very message, its entries did not come from this group.
-        if (stored < token) backlog.store(stored)
+        if (stored >= token) return undefined
+        if (stored < 0n) backlog.skip(-stored)
+        else if (mayWriterSkip && stored > (backlog.hole?.upTo ?? stored)) backlog.skip(stored)
+        else backlog.store(stored)
         return undefined
       },
       [FOLLOWS]: {
         channel: source.channelId,
-        take: messages => backlog.backfill(exported(messages), group.signal),
+        take: (messages, trimmed) => backlog.backfill(exported(messages), trimmed, group.signal),
       },
-      snapshot: () => backlog.snapshot(),
+      snapshot: () => backlog.snapshot(this.#isLogged ? BigInt(group.internals.feed.delivered?.token ?? 0) : undefined),
       restore: parts => {
         this.#followView()
-        backlog.restore(Buffer.concat(parts))
+        backlog.restore(Buffer.concat(parts), this.#isLogged)
         return backlog
       },
     })
+    // Earlier losses were reported when they happened.
+    this.#dropped = backlog.lost
     this.#progress.on('replaced', () => {
       this.#forgotten = 0n
+      if (this.#isLogged) this.#losePosition()
       void this.#write()
     })
     for (const event of ['change', 'replaced'] as const)
-      this.#progress.on(event, () => this.emit('stored', backlog.stored))
+      this.#progress.on(event, () => {
+        this.#reportDropped()
+        this.emit('stored', backlog.stored)
+      })
     if (this.#isClosed) return this.#close()
     void this.#write()
+  }
+
+  get #isLogged(): boolean {
+    return this.#group!.internals.durability !== undefined
   }
 
   get #newest(): bigint {
@@ -200,7 +229,7 @@ export class Export extends EventEmitter<ExportEvents> {
       if (group.signal.aborted) return
       if (this.#progress !== undefined) this.#forgotten = this.#newest
       this.#backlog.clear()
-      this.#isPositioned = false
+      this.#losePosition()
       this.#forgetOnExclusion(group)
     }
     this.#unwatch = onAbort(group.signal, () => queueMicrotask(ended))
@@ -245,14 +274,7 @@ export class Export extends EventEmitter<ExportEvents> {
   /** Writes to the stream for as long as this member leads and has messages. */
   async #write(): Promise<void> {
     if (this.#progress === undefined) return
-    // After a restart, a member with a log receives old messages again, and may drop those that the stream has.
-    const { dropped, stored } = this.#backlog
-    if (dropped > stored && dropped > this.#dropped) {
-      const error = overflow(this.#stream.name)
-      this.#dropped = dropped
-      this.#gap = { error, isReported: false }
-      this.#onError(error)
-    }
+    this.#reportDropped()
     if (this.#isWriting) return
     this.#isWriting = true
     while (this.#leads) {
@@ -260,14 +282,34 @@ export class Export extends EventEmitter<ExportEvents> {
         if (!(await this.#writeSome())) break
         this.#failure = undefined
       } catch (error) {
-        this.#isPositioned = false
+        this.#losePosition()
         // The new leader will write the messages.
         if (!this.#leads) break
         this.#onError(error instanceof Error ? error : new Error(String(error)))
         await sleep(RETRY_MS, undefined, { ref: false })
       }
     }
+    this.#closeHistory()
     this.#isWriting = false
+  }
+
+  #reportDropped(): void {
+    const dropped = this.#isLogged ? this.#backlog.lost : (this.#backlog.hole?.upTo ?? 0n)
+    if (dropped <= this.#dropped) return
+    const error = (this.#isLogged ? expired : overflow)(this.#stream.name)
+    this.#dropped = dropped
+    this.#gap = { error, isReported: false }
+    this.#onError(error)
+  }
+
+  #losePosition(): void {
+    this.#isPositioned = false
+    this.#closeHistory()
+  }
+
+  #closeHistory(): void {
+    this.#history?.close()
+    this.#history = undefined
   }
 
   /** Returns whether there may be more messages. */
@@ -276,18 +318,36 @@ export class Export extends EventEmitter<ExportEvents> {
       this.#isPositioned = true
       await this.#store(await this.#watch(this.#stream.last()))
     }
-    const messages = this.#backlog.first(BATCH_MESSAGES, BATCH_BYTES)
-    if (messages.length === 0) return false
+    const hole = this.#isLogged ? this.#backlog.hole : undefined
+    const messages = this.#backlog.first(BATCH_MESSAGES, BATCH_BYTES, hole?.after)
+    if (messages.length === 0 && hole === undefined) return !this.#isPositioned
     await this.#group!.internals.durability?.confirm()
+    if (!this.#isPositioned || this.#isClosed) return true
+    if (messages.length === 0) return this.#writeFromHistory(hole!)
+    this.#closeHistory()
+    await this.#append(messages)
+    return true
+  }
+
+  /** Returns whether there may be more messages. The end of the hole is durable. */
+  async #writeFromHistory({ after, upTo }: Hole): Promise<boolean> {
+    this.#history ??= new HistoryReader(this.#group!, this.#channel!, after)
+    const next = await this.#history.read(upTo, BATCH_MESSAGES, BATCH_BYTES)
     if (!this.#isPositioned) return true
+    if (next === undefined) return false
+    if ('messages' in next) await this.#append(next.messages)
+    else await this.#progress!.send(next.isLost ? -next.upTo : next.upTo)
+    return true
+  }
+
+  async #append(messages: readonly Exported[]): Promise<void> {
     const appended = await this.#watch(this.#stream.append(messages))
     if (!Number.isInteger(appended) || appended < 0 || appended > messages.length)
       throw new TuttiError('ERR_TUTTI_OPTION', `append must return the number of appended messages, not ${appended}`)
     if (appended === 0 && ++this.#refusals >= REFUSALS_MAX)
       throw new TuttiError('ERR_TUTTI_STATE', `${this.#stream.name} keeps refusing a message that it does not have`)
-    if (appended < messages.length) this.#isPositioned = false
+    if (appended < messages.length) this.#losePosition()
     if (appended > 0) await this.#store(messages[appended - 1].token)
-    return true
   }
 
   /** Reports through `waiting` if the stream does not answer. */
@@ -333,6 +393,13 @@ const overflow = (name: string) =>
   new TuttiError(
     'ERR_TUTTI_OVERFLOW',
     `${name} has accepted no messages for so long that the oldest ones are dropped (backlogBytesMax)`,
+  )
+
+const expired = (name: string) =>
+  new TuttiError(
+    'ERR_TUTTI_OVERFLOW',
+    `${name} has lacked messages for so long that the oldest ones are dropped: neither the backlog nor the history has ` +
+      'them. To bridge longer outages, raise log.keepMs and log.keepBytes at the servers',
   )
 
 const lost = (name: string) =>

@@ -136,27 +136,6 @@ test('a checkpoint waits for a reader that begins late and applies each message 
   expect((await world.spawn('b')).texts).toEqual(a.texts)
 })
 
-test.each(['automatic', 'manual'])(
-  'an export that nobody runs pins the log, and is named once, with %s checkpoints',
-  { tags: 'slow' },
-  async mode => {
-    allowWarnings('TUTTI_LOG_PINNED')
-    const world = new SmallLogs()
-    const a = await world.spawn('a', { ...stateless, log: { dir: 'log' } })
-    const b = await world.spawn('b', stateless)
-    const sum = { initial: (): number[] => [], apply: (terms: number[], n: number) => void terms.push(n) }
-    const replica = await world.until(a.group.replicate('export sum', sum))
-    await world.until(replica.send(1))
-    replica.close()
-    const [other] = await world.until(Promise.all([a, b].map(({ group }) => group.replicate('other', sum))))
-    for (let i = 0; i < (mode === 'manual' ? 2 : 200); i++) {
-      await world.until(other.send(1))
-      if (mode === 'manual') await world.until(b.group.checkpoint())
-    }
-    expect(world.warnings).toEqual([expect.stringMatching(/^\w TUTTI_LOG_PINNED.*dropState\("export sum"\)/)])
-  },
-)
-
 test('a state that only another member has open does not pin the log', { tags: 'slow' }, async () => {
   const world = new SmallLogs()
   const a = await world.spawn('a', { ...stateless, log: { dir: 'log' } })

@@ -98,6 +98,11 @@ export class RunningServer {
     return server
   }
 
+  /** A stopped server keeps its connections, and answers nothing. */
+  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#process.kill(signal)
+  }
+
   async stop(): Promise<void> {
     const closed = once(this.#process, 'close')
     this.#process.kill('SIGKILL')

@@ -2,7 +2,10 @@
 
 import { execFileSync } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { join } from 'tutti'
+import { exportTo } from 'tutti/export'
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { loopback, temporaryDirectory } from '../../compat/loopback.js'
 import { expectShown } from '../../repo/docs/outputs.js'
 import { type Example, examples, killExamples } from '../examples/example.js'
 import { DUPLICATE_WINDOW_MS, isInstalled, nats, RunningServer, redis } from './export-servers.js'
@@ -56,6 +59,9 @@ class Member {
 
 /** Messages that each member sends between two crashes. */
 const MESSAGES = 120
+
+/** A log is trimmed only if the application's state replaces its messages. */
+const NO_STATE = { snapshot: () => '', restore() {} }
 
 describe.each([redis, nats])('$program', server => {
   const isMissing = !isInstalled(server)
@@ -114,6 +120,27 @@ describe.each([redis, nats])('$program', server => {
       if (server !== redis) return
       const args = `-u redis://${host.url} --no-raw XREVRANGE orders + - COUNT 1`.split(' ')
       expectShown('docs/integrations/export.md', 'entry', execFileSync('redis-cli', args, { encoding: 'utf8' }))
+    })
+
+    test('gets 40 MB from the history after an outage, a checkpoint and a restart of the member', async () => {
+      const own = await RunningServer.start(server)
+      onTestFinished(() => own.stop())
+      const options = { ...loopback(), name: 'a', servers: 1, log: { dir: temporaryDirectory() }, state: NO_STATE }
+      const texts = Array.from({ length: 400 }, (_, i) => `${i}`.padEnd(100_000))
+      const client = await server.connect(own.url)
+      await client.stream.last()
+      own.signal('SIGSTOP')
+      {
+        await using group = (await join('orders', options)).on('message', () => {})
+        await exportTo(group, client.stream).ready
+        for (const text of texts) await group.send(text)
+        await group.checkpoint()
+      }
+      own.signal('SIGCONT')
+      await using group = (await join('orders', options)).on('message', () => {})
+      await exportTo(group, client.stream).flush()
+      expect((await client.read()).map(Number)).toEqual(texts.map(Number))
+      await client.close()
     })
 
     test('refuses a copy of a message, however late it comes', async () => {

@@ -1,0 +1,100 @@
+import { type Group, TuttiError } from 'tutti'
+import type { Follower } from '../../services/feed/follower.js'
+import type { Entry } from '../../services/feed/messages.js'
+import type { ChannelId } from '../../wire/channel-id.js'
+import { type Exported, sizeOf } from './backlog.js'
+
+/** What comes next in the history. */
+export type Stretch =
+  | { readonly messages: readonly Exported[] }
+  /** There is no further message up to that token. If `isLost`, there may have been some, which no server has now. */
+  | { readonly upTo: bigint; readonly isLost: boolean }
+
+const tokenOf = ({ source, index }: Entry): bigint => BigInt(source.tokenBase + index)
+
+function exported(entry: Entry): Exported {
+  const { source, bytes, start, end } = entry
+  const data = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start)
+  return { token: tokenOf(entry), from: source.from.name, data }
+}
+
+/** Reads the messages that a backlog lacks from the servers' logs. The voters sync every message until it is closed. */
+export class HistoryReader {
+  readonly #group: Group
+  readonly #channel: ChannelId
+  #follower: Follower
+  /** The messages up to this token have been returned. */
+  #after: bigint
+  /** Taken from the follower, but not yet returned. */
+  #next: Entry | undefined
+  /** The follower has begun again at the oldest message, and the caller does not know of the gap yet. */
+  #hasSkipped = false
+
+  constructor(group: Group, channel: ChannelId, after: bigint) {
+    this.#group = group
+    this.#channel = channel
+    this.#after = after
+    this.#follower = this.#follow({ token: Number(after) })
+  }
+
+  /**
+   * Returns at most `count` messages, stopping once they reach `bytes` bytes. Returns undefined once it is closed.
+   * @param upTo  the token at which to stop. It must be known to be durable
+   */
+  async read(upTo: bigint, count: number, bytes: number): Promise<Stretch | undefined> {
+    for (;;) {
+      try {
+        const stretch = this.#take(upTo, count, bytes)
+        if (stretch !== undefined || this.#follower.isEnded) return stretch
+        await this.#follower.changed()
+      } catch (error) {
+        const code = error instanceof TuttiError ? error.code : undefined
+        // Servers of the previous release serve no history.
+        if (code === 'ERR_TUTTI_UNSUPPORTED') return this.#pass(upTo, true)
+        if (code !== 'ERR_TUTTI_CURSOR') throw error
+        this.#follower = this.#follow('start')
+        this.#next = undefined
+        this.#hasSkipped = true
+      }
+    }
+  }
+
+  close(): void {
+    this.#follower.close()
+  }
+
+  /** The backlog has the live messages, so the follower keeps none. */
+  #follow(origin: { readonly token: number } | 'start'): Follower {
+    return this.#group.internals.feed.follow({ channel: this.#channel }, origin, 0)
+  }
+
+  #take(upTo: bigint, count: number, bytes: number): Stretch | undefined {
+    const follower = this.#follower
+    this.#next ??= follower.shift()
+    while (this.#next !== undefined && tokenOf(this.#next) <= this.#after) {
+      this.#hasSkipped = false
+      this.#next = follower.shift()
+    }
+    if (this.#next === undefined) return follower.isCurrent ? this.#pass(upTo, this.#hasSkipped) : undefined
+    const before = tokenOf(this.#next) - 1n
+    if (before >= upTo) return this.#pass(upTo, this.#hasSkipped)
+    if (this.#hasSkipped && before > this.#after) return this.#pass(before, true)
+    this.#hasSkipped = false
+    const messages: Exported[] = []
+    for (let left = bytes; left > 0 && messages.length < count; ) {
+      if (this.#next === undefined || tokenOf(this.#next) > upTo) break
+      const message = exported(this.#next)
+      messages.push(message)
+      left -= sizeOf(message)
+      this.#after = message.token
+      // An error must not come before these messages have been returned.
+      this.#next = follower.hasUntaken ? follower.shift() : undefined
+    }
+    return { messages }
+  }
+
+  #pass(upTo: bigint, isLost: boolean): Stretch {
+    this.#after = upTo
+    return { upTo, isLost }
+  }
+}
