@@ -11,7 +11,7 @@ const SLOW = { tags: 'slow' }
 const SEEDS = Array.from({ length: SOAK ? 30 : 2 }, (_, i) => i + 1)
 const keeping = (keep: object): JoinOptions => ({ log: { dir: 'log', sync: 'never', ...keep } })
 
-/** The stream takes three messages and goes down. Far more follow than a backlog holds, and then a checkpoint. */
+/** The stream takes three messages and goes down. Far more follow than a backlog holds, and leave the log. */
 async function fallenBehind(seed: number, options: JoinOptions = {}, names = 'abc'): Promise<ExportWorld> {
   const world = new ExportWorld(seed, { servers: names.length, ...options })
   await world.startAll(names)
@@ -19,7 +19,7 @@ async function fallenBehind(seed: number, options: JoinOptions = {}, names = 'ab
   await world.recover('a')
   await world.stall()
   await world.send('a', 400)
-  await world.checkpoint()
+  await world.trim()
   await world.send('a', 30)
   return world
 }
@@ -56,10 +56,10 @@ const SITUATIONS: Record<string, (world: ExportWorld) => Promise<string>> = {
     await world.startAll('cab')
     return 'abc'
   },
-  'two power cuts of all, with a checkpoint between them': async world => {
+  'two power cuts of all, with checkpoints between them': async world => {
     cutPower(world, 'abc')
     await world.startAll('abc')
-    await world.checkpoint()
+    await world.trim()
     cutPower(world, 'abc')
     await world.startAll('abc')
     return 'abc'
@@ -157,7 +157,7 @@ describe('with logs, an export whose backlog has overflowed', () => {
       const name = 'abc'[random.next() % 3]
       world.stream.isDown = random.next() % 3 > 0
       await world.send(name, random.next() % 300)
-      if (random.next() % 2 === 0) await world.checkpoint()
+      if (random.next() % 2 === 0) await world.trim()
       const orders = world.groups[name].channel('orders')
       for (let i = 0; i < 30; i++) orders.send(textOf(doubtful++), { durable: false }).catch(() => {})
       await world.run(random.next() % 20)
@@ -228,7 +228,7 @@ describe('an export whose history has expired too', () => {
       await world.send('a', 3)
       cutPower(world, 'abc')
       await world.startAll('abc')
-      await world.checkpoint()
+      await world.trim()
     }
     await expectComplete(world, 'abc')
   })
@@ -258,7 +258,6 @@ describe('an export that is closed at all members', () => {
       await world.until(world.groups.a.channel('orders').send(textOf(100 + i)))
       world.sent.push(100 + i)
     }
-    await world.trim()
     await world.trim()
     await world.until(world.open('a'))
     return world

@@ -65,11 +65,13 @@ export class ExportWorld extends World {
     for (const group of Object.values(this.groups)) if (group.self.voter) await this.until(group.checkpoint())
   }
 
-  /** Fills a segment with messages that are not exported, and replaces it with a checkpoint. */
+  /** Trims all messages so far. That takes two checkpoints, with a segment of other messages before each. */
   async trim(): Promise<void> {
     const other = this.groups.a.channel('other')
-    await this.until(Promise.all(Array.from({ length: 30 }, () => other.send(new Uint8Array(10_000)))))
-    await this.checkpoint()
+    for (let i = 0; i < 2; i++) {
+      await this.until(Promise.all(Array.from({ length: 30 }, () => other.send(new Uint8Array(10_000)))))
+      await this.checkpoint()
+    }
   }
 
   /** Brings the stream back. Resolves to `flushed` or the code of the error, for each of these members. */

@@ -177,12 +177,13 @@ export class Export extends EventEmitter<ExportEvents> {
       beforeChange: (_, view) => {
         mayWriterSkip = this.#isLogged && !hasFeature(view, FEED)
       },
-      apply: (_, stored, { token }) => {
+      apply: (_, stored, { token, from }) => {
         this.#followView()
         // Tokens only rise. If the stream is ahead of this very message, its entries did not come from this group.
         if (stored >= token) return undefined
+        const isOwn = from.incarnation === group.self.incarnation
         if (stored < 0n) backlog.skip(-stored)
-        else if (mayWriterSkip && stored > (backlog.hole?.upTo ?? stored)) backlog.skip(stored)
+        else if (mayWriterSkip && !isOwn && stored > (backlog.hole?.upTo ?? stored)) backlog.skip(stored)
         else backlog.store(stored)
         return undefined
       },

@@ -122,7 +122,7 @@ describe.each([redis, nats])('$program', server => {
       expectShown('docs/integrations/export.md', 'entry', execFileSync('redis-cli', args, { encoding: 'utf8' }))
     })
 
-    test('gets 40 MB from the history after an outage, a checkpoint and a restart of the member', async () => {
+    test('gets 40 MB from the history after an outage, checkpoints and a restart', async () => {
       const own = await RunningServer.start(server)
       onTestFinished(() => own.stop())
       const options = { ...loopback(), name: 'a', servers: 1, log: { dir: temporaryDirectory() }, state: NO_STATE }
@@ -132,8 +132,11 @@ describe.each([redis, nats])('$program', server => {
       own.signal('SIGSTOP')
       {
         await using group = (await join('orders', options)).on('message', () => {})
-        await exportTo(group, client.stream).ready
-        for (const text of texts) await group.send(text)
+        await exportTo(group, client.stream).on('failed', () => {}).ready
+        for (const [i, text] of texts.entries()) {
+          await group.send(text)
+          if (i === 50 || i === 60) await group.checkpoint()
+        }
         await group.checkpoint()
       }
       own.signal('SIGCONT')
