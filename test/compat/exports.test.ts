@@ -57,15 +57,18 @@ describe.skipIf(!hasRelease())('an export with the previous release', () => {
     expect([world.stored, world.failures]).toEqual([world.sent, []])
   })
 
-  test.each(['ab', 'abc'])('gets what the old backlogs have dropped, once an upgraded member writes (%s)', async names => {
-    const world = await oldGroup(50)
-    await restart(world, names)
-    if (names === 'ab') await restart(world, 'c', await previous())
-    expect(await world.recover(names)).toEqual([...names].map(() => 'flushed'))
-    await world.send('a', 3)
-    await world.recover('c')
-    expect(world.stored).toEqual(world.sent)
-  })
+  test.each(['ab', 'abc'])(
+    'gets what the old backlogs have dropped, once an upgraded member writes (%s)',
+    async names => {
+      const world = await oldGroup(50)
+      await restart(world, names)
+      if (names === 'ab') await restart(world, 'c', await previous())
+      expect(await world.recover(names)).toEqual([...names].map(() => 'flushed'))
+      await world.send('a', 3)
+      await world.recover('c')
+      expect(world.stored).toEqual(world.sent)
+    },
+  )
 
   test('reports at an upgraded member what an old writer skips', async () => {
     const world = await oldGroup(0)

@@ -107,7 +107,12 @@ describe('with logs, an export whose backlog has overflowed', () => {
     const world = await fallenBehind(1, {}, 'a')
     const { feed } = world.groups.a.internals
     const follow = vi.spyOn(feed, 'follow')
-    expect(world.disk('a', 'log').files.keys().some(name => name.includes('kept'))).toBe(true)
+    expect(
+      world
+        .disk('a', 'log')
+        .files.keys()
+        .some(name => name.includes('kept')),
+    ).toBe(true)
     await expectComplete(world, 'a')
     await world.send('a', 3)
     await expectComplete(world, 'a')

@@ -81,7 +81,7 @@ export class HistoryReader {
     if (this.#hasSkipped && before > this.#after) return this.#pass(before, true)
     this.#hasSkipped = false
     const messages: Exported[] = []
-    for (let left = bytes; left > 0 && messages.length < count; ) {
+    for (let left = bytes; left > 0 && messages.length < count;) {
       if (this.#next === undefined || tokenOf(this.#next) > upTo) break
       const message = exported(this.#next)
       messages.push(message)

@@ -25,7 +25,12 @@ export const sendMutants = [
   behind('skips the hole', 'integrations/export/index', 'this.#isLogged ? this.#backlog.hole : undefined', 'undefined'),
   behind('leaves the hole out of a snapshot', BACKLOG, '[after, upTo, this.lost, seen]', '[0n, 0n, this.lost, seen]'),
   behind('misses what was trimmed while it was closed', BACKLOG, 'upTo: trimmed', 'upTo: 0n'),
-  behind('skips expired messages in silence', 'integrations/export/history-reader', 'Skipped = true', 'Skipped = false'),
+  behind(
+    'skips expired messages in silence',
+    'integrations/export/history-reader',
+    'Skipped = true',
+    'Skipped = false',
+  ),
   upgraded('trusts a full backlog of the previous release', BACKLOG, 'size => size > room', '() => false'),
   upgraded('trusts a writer of the previous release', 'integrations/export/index', '(mayWriterSkip &&', '(false &&'),
 ]
