@@ -15,7 +15,7 @@ export interface HistoryRecord {
   readonly messages: (MessagesHead & { readonly last: number }) | undefined
 }
 
-export interface HistoryOptions {
+export interface HistoryReading {
   /** Cuts after this record do not count. */
   readonly asOf?: number
   /** See `LogPort.read`. */
@@ -33,7 +33,7 @@ export async function* history(
   persisted: PersistentState,
   after: number,
   upTo = Number.POSITIVE_INFINITY,
-  { asOf, chunkBytes, hasTimes }: HistoryOptions = {},
+  { asOf, chunkBytes, hasTimes }: HistoryReading = {},
 ): AsyncGenerator<HistoryRecord[]> {
   if (after >= upTo) return
   let view: AgreedView | undefined

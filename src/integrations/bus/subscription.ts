@@ -35,7 +35,7 @@ export interface RetainedStart {
 export const NOTHING_RETAINED: RetainedStart = { found: [], has: () => true }
 
 /** The bus, as a subscription sees it. */
-export interface Feed {
+export interface SubscriptionHost {
   internals(): Pick<Channel['group']['internals'], 'backlogs' | 'budget' | 'clock' | 'nextTurn' | 'warn'>
   /** The channel's queue, in which the messages of all topics wait while any subscription is full. */
   queue(): Pick<Channel['events'], 'hasUnreadMessages' | 'unreadMessages'>
@@ -66,7 +66,7 @@ export class TopicSubscription implements Subscription, Reader {
   readonly #highWaterMark: number
   readonly #bytesMax: number | undefined
   readonly #missed: (() => void) | undefined
-  readonly #feed: Feed
+  readonly #feed: SubscriptionHost
   readonly #detach: () => void
   #earlier: SubscriptionBacklog
   /** Whether `#missed` is due after the earlier messages. */
@@ -101,7 +101,7 @@ export class TopicSubscription implements Subscription, Reader {
   /** The error with which the next call of `next` rejects. */
   #error: unknown
 
-  constructor(pattern: string, options: SubscribeOptions, feed: Feed) {
+  constructor(pattern: string, options: SubscribeOptions, feed: SubscriptionHost) {
     const { overflow = 'wait', highWaterMark = HIGH_WATER_MARK, missed, signal } = options
     this.pattern = pattern
     this.isCallback = 'callback' in options && options.callback !== undefined

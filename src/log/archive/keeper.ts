@@ -160,6 +160,7 @@ export class Keeper {
     while (kept.files.length > 0) {
       const [file] = kept.files
       try {
+        this.#oldest = (await kept.indexOf(file)).spans
         const isOld = await this.#isOldestExpired()
         if (!isOld && kept.bytes <= this.bytesMax) break
         if (!isOld && this.bytesMax > 0) this.#retention!.onShortened({ cause: 'size', bytesMax: this.bytesMax })
@@ -179,7 +180,6 @@ export class Keeper {
     const [file, ...later] = this.kept.files
     const { spans, end } = await this.kept.indexOf(file)
     const { last } = spans.at(-1)!
-    this.#oldest = spans
     const verdictOf = (marks: readonly Span['start']['time'][]): boolean | undefined => {
       const mark = marks.find(({ ms, index }) => index >= last || ms >= oldestMs)
       return mark && mark.ms < oldestMs

@@ -6,12 +6,12 @@ import type { Position } from '../../base/archive.js'
 import type { ReusedMemory } from '../../log/reused-memory.js'
 import { Fifo } from '../../runtime/fifo.js'
 import { readU32, writeU32 } from '../../wire/header.js'
-import type { Answer, Entry, Source } from './messages.js'
+import type { Entry, FeedAnswer, Source } from './messages.js'
 
 const RUN_HEAD_BYTES = 16
 export const LENGTH_BYTES = 4
 
-type PageAnswer = Extract<Answer, ['page', ...unknown[]]>
+type PageAnswer = Extract<FeedAnswer, ['page', ...unknown[]]>
 
 /** All selected messages from some start up to `end`. */
 export interface Page {

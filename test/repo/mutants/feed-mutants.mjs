@@ -39,7 +39,7 @@ export const feedMutants = [
   ),
   mutant(
     'a start at a time skips messages that have expired',
-    'log/archive/archive',
+    'log/archive/reader',
     'index >= (this.extent?.index ?? Number.POSITIVE_INFINITY) ? index : undefined',
     'Math.max(index, this.extent?.index ?? 0)',
     ARCHIVE,

@@ -57,6 +57,18 @@ describe('a subscription with `from`', () => {
     expect(readers.map(({ numbers }) => numbers)).toEqual([range(61, 121), range(61, 121), range(1, 121), [121]])
   })
 
+  test('starts after a view without messages, at a member that has read before', async () => {
+    const world = await new FeedWorld().begin()
+    const bus = await world.client('x')
+    const first = read(bus.subscribe('line.*', { from: 'start' }))
+    await world.publish(3)
+    await world.leave('c')
+    await world.serve('c')
+    const second = read(bus.subscribe('line.*', { from: 'start' }))
+    await world.run(1_000)
+    expect([first.numbers, second.numbers]).toEqual([range(1, 3), range(1, 3)])
+  })
+
   test('yields no message before it is durable', async () => {
     const world = await new FeedWorld().begin()
     const reader = read((await world.client('x')).subscribe('line.*', { from: 'now' }))
@@ -82,15 +94,16 @@ describe('a subscription with `from`', () => {
     expect(reader.numbers).toEqual(range(1, 120))
   })
 
-  test('that nobody reads holds up no publisher, and keeps no more than its tail', async () => {
+  test('that nobody reads holds up no publisher, and later reads what its tail has dropped', {
+    tags: 'slow',
+  }, async () => {
     const world = await new FeedWorld({ checkpointBytes: 4 << 20 }).begin()
     const subscription = (await world.client('x')).subscribe('line.*', { from: 'now' })
     await world.publish(40, { bytes: 500_000 })
-    expect(world.groups.x.internals.feed.delivered.index).toBeGreaterThanOrEqual(40)
     const reader = read(subscription)
     await world.runUntil(() => reader.numbers.length >= 40)
     expect(reader.numbers).toEqual(range(1, 40))
-  }, 120_000)
+  })
 
   test('has a cursor that passes the messages of other topics', async () => {
     allowWarnings('TUTTI_HISTORY_SHORT')

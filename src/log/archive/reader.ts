@@ -32,7 +32,7 @@ interface Blocks {
 }
 
 /** Reads the history in the kept files and the segments. A search reads the index of only a few files. */
-export class Archive implements LogArchive {
+export class ArchiveReader implements LogArchive {
   readonly #log: ArchivedLog
   readonly #index: SpanIndex
   readonly #keeper: Keeper

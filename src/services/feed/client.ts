@@ -10,9 +10,9 @@ import { RELEASE, releaseIn } from '../../wire/release.js'
 import type { Peer } from '../../wire/view-codec.js'
 import { pack } from '../msgpack/index.js'
 import { cursorError } from './cursor.js'
-import { ANSWER, type FeedRequest, NO_REPLY, type Reply, type Selection, type Start } from './messages.js'
+import { ANSWER, type FeedReply, type FeedRequest, NO_REPLY, type Selection, type Start } from './messages.js'
 import { type Page, readPage } from './page.js'
-import type { PageServer } from './page-server.js'
+import type { FeedServer } from './server.js'
 
 const RETRY_MS = 200
 /** A member answers one survey in a second. */
@@ -34,16 +34,16 @@ interface OpenRequest {
   readonly id: number
   readonly server: string
   readonly parts: Uint8Array[]
-  readonly answered: PromiseWithResolvers<Reply>
+  readonly answered: PromiseWithResolvers<FeedReply>
 }
 
 type Refusal = { readonly server: Peer; readonly kind: 'expired' | 'unknown'; readonly index: number }
 
 /** Gets pages from the servers. A member has one open request, so it cannot fill a server's memory or link. */
-export class PageClient {
+export class FeedClient {
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
-  readonly #own: PageServer
+  readonly #own: FeedServer
   #asking: Promise<unknown> = Promise.resolve()
   #open: OpenRequest | undefined
   #lastId = 0
@@ -53,7 +53,7 @@ export class PageClient {
   readonly #releases = new Map<string, number>()
   #surveyedAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(channel: ServiceChannel, context: MemberContext, own: PageServer) {
+  constructor(channel: ServiceChannel, context: MemberContext, own: FeedServer) {
     this.#channel = channel
     this.#context = context
     this.#own = own
@@ -135,7 +135,7 @@ export class PageClient {
     return servers.length > 0 && unidentified === 0 && servers.every(({ incarnation }) => refusers.has(incarnation))
   }
 
-  #pageIn({ answer, runs }: Reply, { incarnation }: Peer): Page | undefined {
+  #pageIn({ answer, runs }: FeedReply, { incarnation }: Peer): Page | undefined {
     if (answer[0] !== 'page') return undefined
     const page = readPage(answer, runs)
     if (page === undefined) this.#channel.countMalformed()
@@ -168,12 +168,12 @@ export class PageClient {
     return [servers.sort((a, b) => merit(b) - merit(a)), unidentified]
   }
 
-  #ask({ incarnation: server }: Peer, query: PageQuery, start?: Start): Promise<Reply> {
+  #ask({ incarnation: server }: Peer, query: PageQuery, start?: Start): Promise<FeedReply> {
     const reply = this.#asking.then(() => {
       if (!query.isWanted()) return NO_REPLY
       const request: FeedRequest = ['read', ++this.#lastId, start ?? query.start(), query.upTo(), query.selection]
       const open: OpenRequest = { id: request[1], server, parts: [], answered: Promise.withResolvers() }
-      const settle = (reply: Reply): void => void (this.#open === open && this.#settle(reply))
+      const settle = (reply: FeedReply): void => void (this.#open === open && this.#settle(reply))
       this.#open = open
       this.#restartTimeout()
       if (server === this.#context.engine.self.incarnation) void this.#own.reply(request).then(settle)
@@ -194,7 +194,7 @@ export class PageClient {
     driver.after(latestView?.failureTimeoutMs ?? RETRY_MS, this.giveUp)
   }
 
-  #settle(reply: Reply): void {
+  #settle(reply: FeedReply): void {
     if (this.#open === undefined) return
     this.#context.driver.cancel(this.giveUp)
     this.#open.answered.resolve(reply)

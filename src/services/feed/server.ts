@@ -7,7 +7,7 @@ import { CONTROL } from '../../runtime/traffic.js'
 import { splitPart } from '../chunks.js'
 import { MESSAGE, pack, withWriter } from '../msgpack/index.js'
 import { type TransferFormat, TransferSender } from '../transfer-sender.js'
-import { type Answer, type FeedRequest, LATER, NO_REPLY, type Reply } from './messages.js'
+import { type FeedAnswer, type FeedReply, type FeedRequest, LATER, NO_REPLY } from './messages.js'
 import { PageWriter } from './page.js'
 import { answerFrom } from './page-reader.js'
 
@@ -15,7 +15,7 @@ import { answerFrom } from './page-reader.js'
 const TIME_MARK_MS = 1_000
 
 /** Answers requests from this member's log, and notes in it when its messages came. */
-export class PageServer {
+export class FeedServer {
   /** Whether any subscription has read from this log. */
   isUsed = false
   readonly #channel: ServiceChannel
@@ -45,14 +45,14 @@ export class PageServer {
   }
 
   /** For this member's own readers. */
-  async reply(request: FeedRequest): Promise<Reply> {
+  async reply(request: FeedRequest): Promise<FeedReply> {
     const page = new PageWriter(this.#memory)
     const reply = { answer: await this.#answer(request, page), runs: new Uint8Array(page.runs) }
     page.release()
     return reply
   }
 
-  async #send(to: string, id: number, answer: Answer, written: Uint8Array): Promise<void> {
+  async #send(to: string, id: number, answer: FeedAnswer, written: Uint8Array): Promise<void> {
     const runs = answer[0] === 'page' ? written : NO_REPLY.runs
     const end = (): Uint8Array => pack(['end', id, runs.length])
     const format: TransferFormat = { part: part => pack(['part', id, part]), end, failure: end }
@@ -69,7 +69,7 @@ export class PageServer {
   }
 
   /** Never rejects. After a failure the reader asks another server. */
-  #answer(request: FeedRequest, page: PageWriter): Promise<Answer> {
+  #answer(request: FeedRequest, page: PageWriter): Promise<FeedAnswer> {
     this.isUsed = true
     const answer = this.#reading
       .then(() => this.#read(request, page))
@@ -83,7 +83,7 @@ export class PageServer {
   }
 
   /** A log that is not in its view, or not complete, may have messages that the group lacks. */
-  async #read(request: FeedRequest, page: PageWriter): Promise<Answer> {
+  async #read(request: FeedRequest, page: PageWriter): Promise<FeedAnswer> {
     const context = this.#context
     const { journal, stint } = context
     const archive = journal?.port.archive
