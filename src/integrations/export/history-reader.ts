@@ -5,7 +5,7 @@ import type { ChannelId } from '../../wire/channel-id.js'
 import { type Exported, sizeOf } from './backlog.js'
 
 /** What comes next in the history. */
-export type Stretch =
+export type HolePart =
   | { readonly messages: readonly Exported[] }
   /** There is no further message up to that token. If `isLost`, there may have been some, which no server has now. */
   | { readonly upTo: bigint; readonly isLost: boolean }
@@ -41,11 +41,11 @@ export class HistoryReader {
    * Returns at most `count` messages, stopping once they reach `bytes` bytes. Returns undefined once it is closed.
    * @param upTo  the token at which to stop. It must be known to be durable
    */
-  async read(upTo: bigint, count: number, bytes: number): Promise<Stretch | undefined> {
+  async read(upTo: bigint, count: number, bytes: number): Promise<HolePart | undefined> {
     for (;;) {
       try {
-        const stretch = this.#take(upTo, count, bytes)
-        if (stretch !== undefined || this.#follower.isEnded) return stretch
+        const part = this.#take(upTo, count, bytes)
+        if (part !== undefined || this.#follower.isEnded) return part
         await this.#follower.changed()
       } catch (error) {
         const code = error instanceof TuttiError ? error.code : undefined
@@ -68,7 +68,7 @@ export class HistoryReader {
     return this.#group.internals.feed.follow({ channel: this.#channel }, origin, 0)
   }
 
-  #take(upTo: bigint, count: number, bytes: number): Stretch | undefined {
+  #take(upTo: bigint, count: number, bytes: number): HolePart | undefined {
     const follower = this.#follower
     this.#next ??= follower.shift()
     while (this.#next !== undefined && tokenOf(this.#next) <= this.#after) {
@@ -93,7 +93,7 @@ export class HistoryReader {
     return { messages }
   }
 
-  #pass(upTo: bigint, isLost: boolean): Stretch {
+  #pass(upTo: bigint, isLost: boolean): HolePart {
     this.#after = upTo
     return { upTo, isLost }
   }
