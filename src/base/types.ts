@@ -191,8 +191,8 @@ export interface SubscriptionStats {
   readonly bus: string
   readonly pattern: string
   /**
-   * The number of durable messages in the log after its cursor, whether they match or not. Null until a server has found
-   * its start, and while its member is rejoining.
+   * The number of durable messages in the log after its cursor, whether they match or not. Null until a server has
+   * found its start, and while its member is rejoining.
    */
   readonly behind: number | null
 }
