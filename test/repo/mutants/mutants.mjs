@@ -4,11 +4,13 @@ import { callMutants } from './call-mutants.mjs'
 import { channelMutants } from './channel-mutants.mjs'
 import { commitMutants } from './commit-mutants.mjs'
 import { congestionMutants } from './congestion-mutants.mjs'
+import { consumerMutants } from './consumer-mutants.mjs'
 import { contractMutants } from './contract-mutants.mjs'
 import { delayMutants } from './delay-mutants.mjs'
 import { deliveryMutants } from './delivery-mutants.mjs'
 import { diagramMutants } from './diagram-mutants.mjs'
 import { epochMutants } from './epoch-mutants.mjs'
+import { feedMutants } from './feed-mutants.mjs'
 import { followerMutants } from './follower-mutants.mjs'
 import { founderMutants } from './founder-mutants.mjs'
 import { groupMutants } from './group-mutants.mjs'
@@ -59,6 +61,7 @@ export const mutants = [
   ...epochMutants,
   ...viewMutants,
   ...shortPathMutants,
+  ...feedMutants,
   ...followerMutants,
   ...founderMutants,
   ...groupMutants,
@@ -89,6 +92,7 @@ export const mutants = [
   ...majorityMutants,
   ...mapMutants,
   ...serveMutants,
+  ...consumerMutants,
   ...contractMutants,
   ...shardMutants,
   ...callMutants,
