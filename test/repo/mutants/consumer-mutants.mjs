@@ -2,7 +2,7 @@
 export const consumerMutants = [
   {
     name: "from: 'start' takes the longest history among the servers that happen to answer",
-    file: 'src/services/feed/page-client.ts',
+    file: 'src/services/feed/client.ts',
     find: '(haveAllRefused || refusals.some(({ index }) => index === 0))',
     replace: 'refusals.length > 0',
     tests: ['test/integrations/topics-oldest.test.ts'],

@@ -7,7 +7,7 @@ import { FeedWorld, range, read } from './feed-world.js'
 
 allowWarnings(...FAULT_WARNINGS)
 
-const extentOf = (world, name) => world.groups[name].internals.feed.extent
+const extentOf = (world, name) => world.groups[name].stats().history
 
 /** The server c is away while more messages follow the first 100. */
 async function withAbsentServer(meanwhile = async _ => {}, count = 300) {

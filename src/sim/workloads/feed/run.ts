@@ -81,7 +81,7 @@ class FeedRun implements FeedStage {
     return members.flatMap(({ name, incarnation }) => {
       const { group, isOld, options } = this.#cluster.process(name) ?? {}
       if (isOld || options?.log === undefined || group?.self.incarnation !== incarnation) return []
-      return group.internals.feed.extent?.index ?? []
+      return group.stats().history?.index ?? []
     })
   }
 

@@ -229,7 +229,7 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
       }
   },
 
-  /** A call fails only in a group without logs, if it lacks `queue: true`, and a separation of its member has interrupted it. */
+  /** A call fails only without logs and without `queue: true`, if a separation of its member has interrupted it. */
   *'topic-refusal'({ id, life }, { calls }) {
     for (const call of calls) {
       if (call.process !== id || !call.outcome?.startsWith('ERR')) continue
