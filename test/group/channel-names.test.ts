@@ -193,8 +193,8 @@ describe('two channels with the same tag', () => {
 
 test('a channel cannot have the tag of a reserved one, even if this member does not use that', async () => {
   const colliding = `room10486iHx room1006oLZz room1605CDZM room1043RozR room1189h1GQ room20626Vht room1262woWE
-    room122380yI room1007IT3z room1569VYYK room1059rdi2 room1009Giyo room1383GSSy room15569hEc room1302HTXZ
-    room1661fJLt`.split(/\s+/)
+    room122380yI room1450rgmZ room1007IT3z room1569VYYK room1059rdi2 room1009Giyo room1383GSSy room15569hEc
+    room1302HTXZ room1661fJLt`.split(/\s+/)
   const [a] = await start('a')
   expect(colliding.map(channelTag)).toEqual(RESERVED_CHANNELS.map(channelTag))
   for (const name of colliding) expect(() => a.channel(name)).toThrow('have the same hash')
