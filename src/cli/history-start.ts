@@ -1,6 +1,5 @@
 import { TuttiError } from 'tutti'
-import { attempt } from '../base/errors.js'
-import { originOf } from '../integrations/bus/log-subscription.js'
+import { originOf } from '../integrations/bus/origin.js'
 
 const DAY = String.raw`(?<day>\d{4}-\d\d-\d\d)`
 const TIME = String.raw`(?<time>\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(?<zone>Z|UTC|[+-]\d\d(?::?\d\d)?)?`
@@ -19,7 +18,7 @@ export function historyStartOf(subject: string, text: unknown, nowMs = Date.now(
     new TuttiError('ERR_TUTTI_OPTION', `${subject} ${JSON.stringify(text ?? null)} ${problem}`)
   const trimmed = typeof text === 'string' ? text.trim() : ''
   if (trimmed === '' && (text ?? '') === '') throw refusal('is empty. If there is no cursor yet, pass start')
-  if (attempt(() => originOf(trimmed)) !== undefined) return trimmed
+  if (originOf(trimmed) !== undefined) return trimmed
   const date = dateOf(trimmed, nowMs)
   if (date === undefined)
     throw refusal('must be a cursor, start, now, an age such as 1h or 2d, or a time such as 2026-12-31T14:30')
@@ -40,8 +39,7 @@ function dateOf(text: string, nowMs: number): Date | undefined {
     return days.map(on).find(date => date.getTime() <= nowMs)
   }
   // `Date` would take 30 February for a day in March.
-  const exists = attempt(() => dayOf(Date.parse(day))) === day
-  return exists && !Number.isNaN(on(day).getTime()) ? on(day) : undefined
+  return !Number.isNaN(on(day).getTime()) && dayOf(Date.parse(day)) === day ? on(day) : undefined
 }
 
 const withMinutes = (_zone: string, hours: string, minutes = '00'): string => `${hours}:${minutes}`
