@@ -164,17 +164,17 @@ describe('publish', () => {
     [QUEUE, {}, 'resolved', 2],
     [QUEUE, { log: { dir: 'log' } }, 'resolved', 1],
   ])('with %o and %o, a message in doubt ends as %s with %i arrivals', async ([options, group, outcome, arrivals]) => {
-    const { sim, a, c, join, heal } = await world(group)
+    const { sim, a, c, heal } = await world(group)
     const received: unknown[] = []
     a.subscribe('x', data => received.push(data))
     await sim.until(c.publish('open', 1, RETAIN))
     for (const other of 'ab') sim.cut(other, 'c')
     const published = outcomeOf(c.publish('x', 1, options))
+    await sim.run(5)
+    // The firewall makes c take the others for dead, so it never learns which of its messages they have delivered.
+    sim.heal()
+    sim.reject(['c'])
     await sim.run(3_000)
-    // After another view, the group no longer tells c which of its messages were delivered.
-    sim.partition(['c'])
-    const visitor = await join('d', { voter: false, log: undefined })
-    await sim.until(visitor.leave())
     await heal()
     expect([await sim.until(published), received.length]).toEqual([outcome, arrivals])
   })

@@ -10,7 +10,7 @@
 import { type Channel, TuttiError } from 'tutti'
 import type { Delivery } from '../../base/delivery.js'
 import { hasCode, isLost } from '../../base/errors.js'
-import { type Content, type SentMessage, SentMessages } from '../../services/feed/sent-messages.js'
+import { type Content, type OwnMessage, SentMessages } from '../../services/feed/sent-messages.js'
 import type { OwnWatcher } from '../../services/feed/service.js'
 
 const REMEDY =
@@ -30,7 +30,7 @@ export interface Transmission {
   onMissing(error?: unknown): void
 }
 
-interface Attempt extends SentMessage {
+interface Attempt extends OwnMessage {
   readonly transmission: Transmission
   /** Resolves with the error of the transmission, if any. */
   outcome: Promise<unknown>

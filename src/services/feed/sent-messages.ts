@@ -9,7 +9,7 @@ import type { Follower } from './follower.js'
 /** A message of a bus's channel, or a change of its retained values. */
 export type Content = Uint8Array | TopicChange
 
-export interface SentMessage {
+export interface OwnMessage {
   readonly content: Content
   /** Whether anybody still needs its fate. */
   isOpen: boolean
@@ -28,8 +28,8 @@ export class SentMessages {
   /** Returns undefined for a message of the channel that is not the bus's. */
   readonly read: (data: Uint8Array) => Content | undefined
   /** From the first open one on. The others stay, because the log can have them between two open ones. */
-  readonly #arrived = new Fifo<SentMessage>()
-  readonly #expected = new Fifo<SentMessage>()
+  readonly #arrived = new Fifo<OwnMessage>()
+  readonly #expected = new Fifo<OwnMessage>()
 
   static ofChannel(channel: ChannelId): SentMessages {
     return new SentMessages(channel, data => data)
@@ -50,7 +50,7 @@ export class SentMessages {
     this.read = read
   }
 
-  add(message: SentMessage): void {
+  add(message: OwnMessage): void {
     this.#expected.push(message)
   }
 
@@ -100,7 +100,7 @@ export class SentMessages {
     }
   }
 
-  #match(expected: Fifo<SentMessage>, data: Uint8Array, token: number): SentMessage | undefined {
+  #match(expected: Fifo<OwnMessage>, data: Uint8Array, token: number): OwnMessage | undefined {
     const content = this.read(data)
     if (content === undefined || expected.size === 0) return undefined
     const first = expected.first!
@@ -113,11 +113,11 @@ export class SentMessages {
   }
 }
 
-function dropDecided(messages: Fifo<SentMessage>): void {
+function dropDecided(messages: Fifo<OwnMessage>): void {
   while (messages.size > 0 && messages.first!.state !== 'expected') messages.shift()
 }
 
-function isAwaiting({ state, content }: SentMessage, other: Content): boolean {
+function isAwaiting({ state, content }: OwnMessage, other: Content): boolean {
   if (state !== 'expected') return false
   if (content instanceof Uint8Array) return Buffer.compare(content, other as Uint8Array) === 0
   const [kind, topic, value] = other as TopicChange
