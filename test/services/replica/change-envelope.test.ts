@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import { pack, packChange } from '../../../src/services/msgpack/index.js'
 import { ChangeEnvelope } from '../../../src/services/replica/writes/change-envelope.js'
 
-const OPTIONS = { forOldMembers: false }
 const envelope = new ChangeEnvelope('größe')
 
 const unwrap = (bytes: Uint8Array) =>
@@ -10,16 +9,16 @@ const unwrap = (bytes: Uint8Array) =>
 
 test.each([0, 253, 254, 2_044, 65_532, 65_533])('a change of %i characters has the bytes of a packed tuple', length => {
   const text = 'x'.repeat(length)
-  const change = packChange(text, OPTIONS)
+  const change = packChange(text)
   const tuple = pack(['change', 'größe', change])
-  expect(Buffer.compare(envelope.wrap(text, OPTIONS), tuple)).toBe(0)
+  expect(Buffer.compare(envelope.wrap(text), tuple)).toBe(0)
   expect(Buffer.compare(unwrap(tuple)!, change)).toBe(0)
 })
 
 test('other states, other kinds and malformed messages are not unwrapped', () => {
-  const message = envelope.wrap('x'.repeat(300), OPTIONS)
+  const message = envelope.wrap('x'.repeat(300))
   const others = [
-    new ChangeEnvelope('grüße').wrap(1, OPTIONS),
+    new ChangeEnvelope('grüße').wrap(1),
     pack(['search', 'größe', 1]),
     ...['text', null, true, Buffer.from('abc')].map(content => pack(['change', 'größe', content])),
     Uint8Array.of(...message, 0),
