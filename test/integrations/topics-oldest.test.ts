@@ -13,7 +13,7 @@ test("from: 'start' waits for the server with the longest history, even if anoth
   const { value: before } = await sim.until(bus.subscribe('line', { from: 'start' })[Symbol.asyncIterator]().next())
   await sim.run(2_000)
   expect(before.data.i).toBe(0)
-  expect(b.internals.feed.extent!.index).toBeGreaterThan(0)
+  expect(b.stats().history!.index).toBeGreaterThan(0)
 
   const disk = sim.disk('a', 'log')
   disk.hang()

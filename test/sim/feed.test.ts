@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { judge } from '../../src/sim/cluster/checker.js'
 import { runWorkload } from '../../src/sim/workload.js'
 import { FEED_CHECKERS, FEED_EXCEPTIONS } from '../../src/sim/workloads/feed/checkers.js'
-import type { Consumer, FeedHistory, Publication } from '../../src/sim/workloads/feed/history.js'
+import type { Consumer, FeedHistory, PublishCall } from '../../src/sim/workloads/feed/history.js'
 import { feedWorkload } from '../../src/sim/workloads/feed/run.js'
 import { byTier } from '../tier.js'
 
@@ -31,7 +31,7 @@ const AT_A_TIME = { beginning: { is: 'time', atMs: 500 } } as const
 const TRIMMED = { beginning: { is: 'start', index: 10 } } as const
 
 /** A change of the consumer, of the history, and of the publication on `news`. */
-type Change = [consumer: Partial<Consumer>, history?: Partial<FeedHistory>, news?: Partial<Publication>]
+type Change = [consumer: Partial<Consumer>, history?: Partial<FeedHistory>, news?: Partial<PublishCall>]
 
 function failuresOf(...[change, more, news]: Change): string[] {
   const publications = TOPICS.map((topic, i) => ({

@@ -7,7 +7,7 @@ import { isDiskFailure, isRefusalOfLeaver } from '../../cluster/faults.js'
 import type { Application, HostProcess } from '../../cluster/process.js'
 import type { Timeline } from '../../cluster/timeline.js'
 import type { SeededRandom } from '../../random.js'
-import { type Consumer, dataOf, numberIn, type Publication } from './history.js'
+import { type Consumer, dataOf, numberIn, type PublishCall } from './history.js'
 import type { LogModel } from './log-model.js'
 
 const TOPICS = ['line.a', 'line.a', 'line.b', 'line.b', 'line.a.alarm', 'news']
@@ -21,7 +21,7 @@ export interface FeedStage {
   readonly random: SeededRandom
   readonly timeline: Timeline
   readonly model: LogModel
-  readonly publications: Publication[]
+  readonly publications: PublishCall[]
   /** By host. */
   readonly consumers: Map<string, Consumer[]>
   readonly nowMs: number
@@ -86,7 +86,7 @@ export class FeedApplication implements Application {
     const topic = random.pick(TOPICS)
     const isDurable = !isOld && random.chance(0.8)
     const options: PublishOptions = { retain: random.chance(0.15), ...(!isOld && !isDurable && { durable: false }) }
-    const publication: Publication = { process, topic, atMs, isDurable, isOld }
+    const publication: PublishCall = { process, topic, atMs, isDurable, isOld }
     const number = publications.push(publication) - 1
     const data = dataOf(number, random.pick([10, 10, 100, 300, 300, 3_000]))
     const settle = (outcome: string): void => {

@@ -1,5 +1,5 @@
 /** A call of `publish`. Its number is in the data of its message. */
-export interface Publication {
+export interface PublishCall {
   readonly process: string
   readonly topic: string
   readonly atMs: number
@@ -60,7 +60,7 @@ export interface Consumer {
 
 export interface FeedHistory {
   /** By number. */
-  readonly publications: readonly Publication[]
+  readonly publications: readonly PublishCall[]
   /** The final log, in rising order. */
   readonly log: readonly Placed[]
   readonly consumers: readonly Consumer[]

@@ -12,7 +12,7 @@ import { THIS_RELEASE } from '../../release.js'
 import type { Verdict, Workload } from '../../workload.js'
 import { FeedApplication, type FeedStage } from './application.js'
 import { FEED_CHECKERS, FEED_EXCEPTIONS, missingOf } from './checkers.js'
-import type { Consumer, FeedHistory, Publication } from './history.js'
+import type { Consumer, FeedHistory, PublishCall } from './history.js'
 import { LogModel } from './log-model.js'
 
 /** A workload in which consumers read topics from the past and resume at cursors, while hosts and the network fail. */
@@ -31,7 +31,7 @@ const SHORTENING_FAULTS = ['empty disk', 'damaged log', 'full disk']
 class FeedRun implements FeedStage {
   readonly random: SeededRandom
   readonly model = new LogModel()
-  readonly publications: Publication[] = []
+  readonly publications: PublishCall[] = []
   readonly consumers = new Map<string, Consumer[]>()
   isCalm = false
   readonly #cluster: SimCluster<FeedApplication>
