@@ -22,6 +22,16 @@ export function mixWords(state: number, view: DataView, from: number, to: number
   return h
 }
 
+/** From this length on, a `DataView` saves more than it costs. */
+const LONG_BYTES = 256
+
+/** Like `mix`, and faster for a long range. */
+export function mixLong(state: number, bytes: Uint8Array, from: number, to: number): number {
+  if (to - from < LONG_BYTES) return mix(state, bytes, from, to)
+  const wordsEnd = to - ((to - from) % 4)
+  return mix(mixWords(state, new DataView(bytes.buffer, bytes.byteOffset, to), from, wordsEnd), bytes, wordsEnd, to)
+}
+
 function mixWord(state: number, word: number): number {
   const h = state ^ scramble(word)
   return (Math.imul((h << 13) | (h >>> 19), 5) + 0xe6546b64) | 0

@@ -1,4 +1,4 @@
-import { finish, mix, mixWords } from './checksum.js'
+import { finish, mix, mixLong, mixWords } from './checksum.js'
 
 /**
  * The fixed header of every packet: 32 bytes, integers in network order. The table is in `proto/wire.md`. The functions
@@ -158,7 +158,7 @@ export function finishHeader(view: DataView, at: number, length: number): void {
 function checksumOf(b: Uint8Array, at: number, length: number): number {
   const state = mix(MAGIC, b, at, at + 28)
   return b[at + 27] & BODY_CHECKED
-    ? finish(mix(state, b, at + HEADER_BYTES, at + length), length)
+    ? finish(mixLong(state, b, at + HEADER_BYTES, at + length), length)
     : finish(state, HEADER_BYTES)
 }
 

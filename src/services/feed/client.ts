@@ -73,12 +73,12 @@ export class FeedClient {
     this.#restartTimeout()
   }
 
-  onEnd(from: string, id: number, runsBytes: number): void {
+  onEnd(from: string, id: number, runsParts: number): void {
     if (this.#open?.id !== id || this.#open.server !== from) return
-    const bytes = Buffer.concat(this.#open.parts)
-    const answer = ANSWER.read(bytes.subarray(runsBytes))
+    const { parts } = this.#open
+    const answer = ANSWER.read(Buffer.concat(parts.slice(runsParts)))
     if (answer === null) this.#channel.countMalformed()
-    this.#settle(answer === null ? NO_REPLY : { answer, runs: bytes.subarray(0, runsBytes) })
+    this.#settle(answer === null ? NO_REPLY : { answer, runs: parts.slice(0, runsParts) })
   }
 
   onView(): void {

@@ -1,14 +1,15 @@
 // The messages of a page travel in runs. A run has consecutive messages of one source, in the form of the log:
 //
-//     place of the source u32 · number of messages u32 · index of the first f64 · each message after its length u32
+//     place of the source u32 · number of messages u32 · index of the first u48 · each message after its length u32
 
 import type { Position } from '../../base/archive.js'
+import { readU48, writeU48 } from '../../log/block.js'
 import type { ReusedMemory } from '../../log/reused-memory.js'
 import { Fifo } from '../../runtime/fifo.js'
 import { readU32, writeU32 } from '../../wire/header.js'
 import type { Entry, FeedAnswer, Source } from './messages.js'
 
-const RUN_HEAD_BYTES = 16
+const RUN_HEAD_BYTES = 14
 export const LENGTH_BYTES = 4
 
 type PageAnswer = Extract<FeedAnswer, ['page', ...unknown[]]>
@@ -54,7 +55,7 @@ export class PageWriter {
     const runs = this.#buffer
     writeU32(runs, at, place)
     writeU32(runs, at + 4, count)
-    runs.writeDoubleBE(index, at + 8)
+    writeU48(runs, at + 8, index)
     runs.set(messages, at + RUN_HEAD_BYTES)
   }
 
@@ -67,22 +68,56 @@ export class PageWriter {
   }
 }
 
+/** Reads bytes that came in parts. It copies only what lies in several of them. */
+class PartsReader {
+  left: number
+  /** Has the result of the last `take`. */
+  bytes: Uint8Array = new Uint8Array()
+  readonly #parts: Fifo<Uint8Array>
+  #part = this.bytes
+  #at = 0
+
+  constructor(parts: Uint8Array[]) {
+    this.left = parts.reduce((sum, { length }) => sum + length, 0)
+    this.#parts = new Fifo(parts)
+  }
+
+  /** Returns the offset in `bytes` of the next `length` bytes, which must be left. */
+  take(length: number): number {
+    this.left -= length
+    if (this.#at + length <= this.#part.length) {
+      this.bytes = this.#part
+      this.#at += length
+      return this.#at - length
+    }
+    const pieces = [this.#part.subarray(this.#at)]
+    for (let missing = length - pieces[0].length; missing > 0; missing -= this.#at) {
+      this.#part = this.#parts.shift()!
+      this.#at = Math.min(missing, this.#part.length)
+      pieces.push(this.#part.subarray(0, this.#at))
+    }
+    this.bytes = Buffer.concat(pieces)
+    return 0
+  }
+}
+
 /** Returns undefined if the page is malformed. */
-export function readPage([, tag, last, sources]: PageAnswer, bytes: Uint8Array): Page | undefined {
-  const fields = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+export function readPage([, tag, last, sources]: PageAnswer, parts: Uint8Array[]): Page | undefined {
+  const runs = new PartsReader(parts)
   const entries: Entry[] = []
-  let before = 0
-  for (let at = 0; at < bytes.length;) {
-    if (at + RUN_HEAD_BYTES > bytes.length) return undefined
-    const [source, count, first] = [sources[readU32(bytes, at)], readU32(bytes, at + 4), fields.getFloat64(at + 8)]
-    if (source === undefined || !Number.isInteger(first) || first <= before || first + count - 1 > last)
-      return undefined
-    at += RUN_HEAD_BYTES
+  for (let before = 0; runs.left > 0;) {
+    if (runs.left < RUN_HEAD_BYTES) return undefined
+    const at = runs.take(RUN_HEAD_BYTES)
+    const head = runs.bytes
+    const [source, count, first] = [sources[readU32(head, at)], readU32(head, at + 4), readU48(head, at + 8)]
+    if (source === undefined || first <= before || first + count - 1 > last) return undefined
     for (let index = first; index < first + count; index++) {
-      const start = at + LENGTH_BYTES
-      at = start + readU32(bytes, at)
-      if (at > bytes.length) return undefined
-      entries.push({ tag: source.tag, index, source, bytes, start, end: at })
+      if (runs.left < LENGTH_BYTES) return undefined
+      const lengthAt = runs.take(LENGTH_BYTES)
+      const length = readU32(runs.bytes, lengthAt)
+      if (runs.left < length) return undefined
+      const start = runs.take(length)
+      entries.push({ tag: source.tag, index, source, bytes: runs.bytes, start, end: start + length })
     }
     before = first + count - 1
   }

@@ -7,7 +7,7 @@ import { CONTROL } from '../../runtime/traffic.js'
 import { splitPart } from '../chunks.js'
 import { MESSAGE, pack, withWriter } from '../msgpack/index.js'
 import { type TransferFormat, TransferSender } from '../transfer-sender.js'
-import { type FeedAnswer, type FeedReply, type FeedRequest, LATER, NO_REPLY } from './messages.js'
+import { type FeedAnswer, type FeedReply, type FeedRequest, LATER } from './messages.js'
 import { PageWriter } from './page.js'
 import { answerFrom } from './page-reader.js'
 
@@ -47,14 +47,13 @@ export class FeedServer {
   /** For this member's own readers. */
   async reply(request: FeedRequest): Promise<FeedReply> {
     const page = new PageWriter(this.#memory)
-    const reply = { answer: await this.#answer(request, page), runs: new Uint8Array(page.runs) }
+    const reply = { answer: await this.#answer(request, page), runs: [Buffer.from(page.runs)] }
     page.release()
     return reply
   }
 
-  async #send(to: string, id: number, answer: FeedAnswer, written: Uint8Array): Promise<void> {
-    const runs = answer[0] === 'page' ? written : NO_REPLY.runs
-    const end = (): Uint8Array => pack(['end', id, runs.length])
+  async #send(to: string, id: number, answer: FeedAnswer, runs: Uint8Array): Promise<void> {
+    const end = (): Uint8Array => pack(['end', id, runsParts.length])
     const format: TransferFormat = { part: part => pack(['part', id, part]), end, failure: end }
     const sender = new TransferSender(this.#channel, to, format)
     const offer = (part: Uint8Array): boolean =>
@@ -62,9 +61,9 @@ export class FeedServer {
         writer.write(['part', id, part], MESSAGE)
         return this.#channel.offer(to, writer.view(), CONTROL)
       })
-    for (const bytes of [runs, pack(answer)])
-      for (const part of splitPart(bytes, sender.partBytes()))
-        if (!offer(part) && !(await sender.send(format.part(part)))) return
+    const runsParts = answer[0] === 'page' ? [...splitPart(runs, sender.partBytes())] : []
+    for (const part of [...runsParts, ...splitPart(pack(answer), sender.partBytes())])
+      if (!offer(part) && !(await sender.send(format.part(part)))) return
     await sender.send(end())
   }
 
