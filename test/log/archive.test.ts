@@ -206,6 +206,18 @@ test.each(Array.from({ length: byTier(8, 60) }, (_, seed) => seed))(
   },
 )
 
+test('the history reaches as far back while the first file is being kept', async () => {
+  const model = await started()
+  model.append(3)
+  await model.settle()
+  await model.fill(4)
+  const reaches = new Set()
+  model.settle = () =>
+    model.host.sim.runUntil(() => reaches.add(model.archive.extent.index) && model.keptFiles.length > 1)
+  await model.checkpoint()
+  expect([...reaches]).toEqual([0])
+})
+
 test('a start reads only the end of the last kept file', async () => {
   const model = await started()
   await model.fill(30)

@@ -1,6 +1,6 @@
 // Passes the blocks of a log to its `SpanIndex`: those that a start checks, and those that are written.
 
-import type { Disk } from '../disk.js'
+import { type Disk, isDamage, isGone, isUnreadable } from '../disk.js'
 import type { WriterArchive } from '../log-writer.js'
 import type { ScanIndex } from '../scan.js'
 import type { Keeper } from './keeper.js'
@@ -17,7 +17,9 @@ export const scanIndexOf = (disk: Disk, index: SpanIndex): ScanIndex => ({
     const last = await disk
       .size(keptPath(upTo))
       .then(bytes => readKeptIndex(disk, { upTo, bytes }, salt))
-      .catch(() => undefined)
+      .catch(error => {
+        if (!isGone(error) && !isDamage(error) && !isUnreadable(error)) throw error
+      })
     if (last !== undefined) index.resume(last.end, last.spans.at(-1)!.last)
   },
   add(segment, offset, { records, bytes }) {

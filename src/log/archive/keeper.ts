@@ -25,8 +25,10 @@ export class Keeper {
   readonly #index: SpanIndex
   /** Undefined for a tool, which leaves the kept files alone. */
   #retention: Retention | undefined
-  /** The spans of the oldest kept file. */
+  /** The spans of the oldest kept file, or for a moment those of an older one that is gone. */
   #oldest: readonly Span[] = []
+  /** Until the files of earlier runs are listed: the record with which they must end. */
+  #unlistedUpTo: number | undefined
   #idle: Promise<unknown> = Promise.resolve()
   /** How often files have given way. */
   #clearings = 0
@@ -60,13 +62,8 @@ export class Keeper {
    */
   start(retention: Retention, first: number): void {
     this.#retention = retention
-    this.listed = this.#change(async () => {
-      await this.#measure()
-      await this.kept.list()
-      const last = this.kept.files.at(-1)
-      if (last?.upTo === first - 1) await this.kept.indexOf(last)
-      else this.kept.drop(this.kept.files.length)
-    })
+    this.#unlistedUpTo = first - 1
+    this.listed = this.#change(async () => {})
   }
 
   /** Moves a segment that a checkpoint has replaced to the kept files, or deletes it. @param upTo  its last record */
@@ -81,6 +78,7 @@ export class Keeper {
         const onMoved = (): void => {
           isKept = true
           this.#index.release(segment, true)
+          if (this.kept.files.length === 1) this.#oldest = index.spans
         }
         await this.#inRoom(
           () => this.kept.add(segment, upTo, index, onMoved),
@@ -141,12 +139,25 @@ export class Keeper {
     const report = (error: unknown): void =>
       this.#retention!.onShortened(isFullError(error) ? { cause: 'full' } : { cause: 'failure', error })
     const done = this.#idle
+      .then(() => this.#list())
       .then(act)
       .catch(report)
       .then(() => this.#expire())
       .catch(report)
     this.#idle = done.catch(NOTHING)
     return done
+  }
+
+  /** After a failure, the next change tries again. Otherwise the files of earlier runs would never be deleted. */
+  async #list(): Promise<void> {
+    const upTo = this.#unlistedUpTo
+    if (upTo === undefined) return
+    await this.#measure()
+    await this.kept.list()
+    this.#unlistedUpTo = undefined
+    const last = this.kept.files.at(-1)
+    if (last?.upTo === upTo) await this.kept.indexOf(last)
+    else this.kept.drop(this.kept.files.length)
   }
 
   async #measure(): Promise<void> {

@@ -15,10 +15,9 @@ import { type Page, readPage } from './page.js'
 import type { FeedServer } from './server.js'
 
 const RETRY_MS = 200
+const PATIENCE_MAX = 64
 /** A member answers one survey in a second. */
 const SURVEY_MS = 1_100
-/** No view has the tag 0. So the refusal of this start tells how far a log reaches back. */
-const PROBE: Start = ['after', 0, 0]
 const NO_ANSWER = 'a subscription with `from` gets no answer from the servers. Check their disks and their network'
 
 export interface PageQuery {
@@ -47,6 +46,8 @@ export class FeedClient {
   #asking: Promise<unknown> = Promise.resolve()
   #open: OpenRequest | undefined
   #lastId = 0
+  /** For how many failure timeouts a server may be silent, in this view. */
+  #patience = 1
   /** The incarnation of the server that has sent the last page. */
   #preferred: string | undefined
   /** By incarnation, while the view has a member of the previous release. */
@@ -83,6 +84,7 @@ export class FeedClient {
 
   onView(): void {
     const context = this.#context
+    this.#patience = 1
     for (const each of this.#releases.keys()) if (context.member(each) === undefined) this.#releases.delete(each)
     if (this.#open !== undefined && context.member(this.#open.server) === undefined) this.giveUp()
   }
@@ -92,7 +94,9 @@ export class FeedClient {
   }
 
   /** No answer to the open request will come. */
-  readonly giveUp = (): void => this.#settle(NO_REPLY)
+  giveUp(): void {
+    this.#settle(NO_REPLY)
+  }
 
   /** Servers keep different amounts, so a start is gone only if all of them say so. */
   async #fetch(query: PageQuery): Promise<Page | undefined> {
@@ -101,7 +105,7 @@ export class FeedClient {
       const [servers] = this.#servers()
       const refusals: Refusal[] = []
       for (const server of servers) {
-        const reply = await this.#ask(server, query, start[0] === 'oldest' ? PROBE : undefined)
+        const reply = await this.#ask(server, query)
         if (!query.isWanted()) return undefined
         const page = this.#pageIn(reply, server)
         if (page !== undefined) return page
@@ -109,19 +113,14 @@ export class FeedClient {
         if (answer[0] === 'expired' || answer[0] === 'unknown')
           refusals.push({ server, kind: answer[0], index: answer[1] })
       }
-      const haveAllRefused = refusals.length > 0 && this.#haveAllRefused(refusals)
-      // A server that cannot tell now may have the longest history.
-      if (start[0] === 'oldest' && (haveAllRefused || refusals.some(({ index }) => index === 0))) {
-        const { server } = refusals.reduce((best, each) => (each.index < best.index ? each : best))
-        const page = this.#pageIn(await this.#ask(server, query), server)
-        if (page !== undefined) return page
-      } else if (haveAllRefused) {
+      if (this.#haveAllRefused(refusals)) {
         const isExpired = refusals.every(({ kind }) => kind === 'expired')
-        throw cursorError(
-          start,
-          isExpired,
-          refusals.map(({ server }) => server.name),
-        )
+        const names = refusals.map(({ server }) => server.name)
+        if (start[0] !== 'oldest') throw cursorError(start, isExpired, names)
+        // If that log is trimmed meanwhile, it refuses again, because another one may be the longest by then.
+        const { server, index } = refusals.reduce((best, each) => (each.index < best.index ? each : best))
+        const page = this.#pageIn(await this.#ask(server, query, ['oldest', index]), server)
+        if (page !== undefined) return page
       }
       await new Promise<void>(resolve => this.#context.driver.after(RETRY_MS, resolve))
     }
@@ -162,7 +161,8 @@ export class FeedClient {
       driver.survey()
     }
     const servers = all.filter(server => (releaseOf(server) ?? 0) >= RELEASE)
-    if (all.length > 0 && servers.length + unidentified === 0) throw needsUpgrade(all)
+    // An upgraded server that has answered before is probably just restarting.
+    if (all.length > 0 && servers.length + unidentified === 0 && this.#preferred === undefined) throw needsUpgrade(all)
     const merit = ({ incarnation }: Peer): number =>
       incarnation === self ? 2 : Number(incarnation === this.#preferred && incarnation !== first.incarnation)
     return [servers.sort((a, b) => merit(b) - merit(a)), unidentified]
@@ -190,13 +190,19 @@ export class FeedClient {
 
   #restartTimeout(): void {
     const { driver, latestView } = this.#context
-    driver.cancel(this.giveUp)
-    driver.after(latestView?.failureTimeoutMs ?? RETRY_MS, this.giveUp)
+    driver.cancel(this.#onTimeout)
+    driver.after(this.#patience * (latestView?.failureTimeoutMs ?? RETRY_MS), this.#onTimeout)
+  }
+
+  /** Every server may need longer for a page, so the next request gets more time. */
+  readonly #onTimeout = (): void => {
+    this.#patience = Math.min(PATIENCE_MAX, 2 * this.#patience)
+    this.giveUp()
   }
 
   #settle(reply: FeedReply): void {
     if (this.#open === undefined) return
-    this.#context.driver.cancel(this.giveUp)
+    this.#context.driver.cancel(this.#onTimeout)
     this.#open.answered.resolve(reply)
     this.#open = undefined
   }

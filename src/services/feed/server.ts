@@ -22,6 +22,8 @@ export class FeedServer {
   readonly #context: MemberContext
   /** One page at a time, however many members ask. */
   #reading: Promise<unknown> = Promise.resolve()
+  /** By incarnation. A member has given up its earlier requests. */
+  readonly #open = new Map<string, FeedRequest>()
   #markedIndex = 0
   readonly #memory = new ReusedMemory()
 
@@ -38,10 +40,15 @@ export class FeedServer {
 
   serve(to: string, request: FeedRequest): void {
     const page = new PageWriter(this.#memory)
-    this.#answer(request, page)
-      .then(answer => this.#send(to, request[1], answer, page.runs))
+    const isWanted = (): boolean => this.#open.get(to) === request
+    this.#open.set(to, request)
+    this.#answer(request, page, isWanted)
+      .then(answer => (isWanted() ? this.#send(to, request[1], answer, page.runs) : undefined))
       .catch(this.#context.onSendError)
-      .finally(() => page.release())
+      .finally(() => {
+        if (isWanted()) this.#open.delete(to)
+        page.release()
+      })
   }
 
   /** For this member's own readers. */
@@ -68,10 +75,10 @@ export class FeedServer {
   }
 
   /** Never rejects. After a failure the reader asks another server. */
-  #answer(request: FeedRequest, page: PageWriter): Promise<FeedAnswer> {
+  #answer(request: FeedRequest, page: PageWriter, isWanted = (): boolean => true): Promise<FeedAnswer> {
     this.isUsed = true
     const answer = this.#reading
-      .then(() => this.#read(request, page))
+      .then(() => (isWanted() ? this.#read(request, page) : LATER))
       .catch(error => {
         // A log reports its damage by itself.
         if (!isDamage(error) && !this.#context.lifecycle.isClosed) this.#context.reporter.alert(error)

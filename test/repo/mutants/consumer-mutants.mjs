@@ -3,7 +3,7 @@ export const consumerMutants = [
   {
     name: "from: 'start' takes the longest history among the servers that happen to answer",
     file: 'src/services/feed/client.ts',
-    find: '(haveAllRefused || refusals.some(({ index }) => index === 0))',
+    find: 'this.#haveAllRefused(refusals)',
     replace: 'refusals.length > 0',
     tests: ['test/integrations/topics-oldest.test.ts'],
   },

@@ -91,5 +91,12 @@ describe.runIf(hasRelease())('during an upgrade', { tags: 'slow' }, () => {
     await world.publish(100)
     expect(reader.numbers).toEqual(range(reader.numbers[0], 300))
     expect(world.groups.a.stats().dropped.message ?? 0).toBe(0)
+
+    await world.leave('b')
+    const resumed = read(world.bus.subscribe('line.*', { from: reader.messages.at(-3).cursor }))
+    await world.run(1_000)
+    await world.serve('b')
+    await world.run(2_000)
+    expect(resumed).toMatchObject({ numbers: [299, 300], error: undefined })
   })
 })

@@ -149,6 +149,17 @@ describe('a subscription with `from`', () => {
     for (const { numbers } of readers) expect(numbers).toEqual(range(1, 200))
   })
 
+  test('advances although every server needs longer than the failure timeout for a page', async () => {
+    const world = await new FeedWorld().begin()
+    await world.publish(100)
+    const bus = await world.client('x')
+    allowWarnings('TUTTI_DISK')
+    for (const name of 'abc') world.disk(name, 'log').delayMs = 500
+    const reader = read(bus.subscribe('line.*', { from: 'start' }))
+    await world.runUntil(() => reader.numbers.length >= 100)
+    expect(reader.numbers).toEqual(range(1, 100))
+  })
+
   test('lets the voters stop syncing when it is closed', async () => {
     const world = await new FeedWorld({ sync: 'never', checkpointBytes: Infinity }).begin()
     const packetsPer = async () => {

@@ -151,7 +151,7 @@ export class FeedApplication implements Application {
       return consumer.cursor
     }
     if (kind === 'start' || kind === 'cursor') {
-      consumer.beginning = { is: 'start', index: Infinity, reaches: this.#reaches }
+      consumer.beginning = { is: 'start', index: Infinity }
       return 'start'
     }
     const ageMs = kind === 'now' ? 0 : random.pick([200, 2_000, 6_000, 60_000])
@@ -174,11 +174,7 @@ export class FeedApplication implements Application {
 
   #store(consumer: Consumer, cursor: string): void {
     const { beginning } = consumer
-    if (consumer.cursor === undefined && beginning?.is === 'start') {
-      // The longest log may have been trimmed after the subscription had chosen it.
-      const trimmed = this.#reaches.filter(reach => !beginning.reaches.includes(reach))
-      beginning.index = Math.max(Math.min(...this.#reaches), ...trimmed)
-    }
+    if (consumer.cursor === undefined && beginning?.is === 'start') beginning.index = Math.min(...this.#reaches)
     consumer.cursor = cursor
   }
 

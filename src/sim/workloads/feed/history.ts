@@ -43,8 +43,8 @@ export type Beginning =
   | { readonly is: 'cursor'; readonly index: number }
   /** 'now', an age or a `Date`. It may begin earlier. */
   | { readonly is: 'time'; readonly atMs: number }
-  /** `reaches` are those of the logs at the call. The consumer must get every message after `index`. */
-  | { readonly is: 'start'; readonly reaches: readonly number[]; index: number }
+  /** The consumer must get every message after `index`. */
+  | { readonly is: 'start'; index: number }
 
 /** The database of a consumer, which outlives its processes. */
 export interface Consumer {
