@@ -65,7 +65,7 @@ const BROKEN: [checker: string, what: string, ...Change][] = [
   ['feed-no-orphan', 'the message of the cursor', { ...AT_20, ...having(1, 3, 4) }],
   ['feed-progress', 'a consumer that stays behind', having(0, 1, 3)],
   ['feed-progress', 'a consumer that never begins', having()],
-  ['feed-justified-error', 'a cursor that one log has', refused(20, [30, 20, 40]), SHORT],
+  ['feed-justified-error', 'a cursor that one log has', refused(20, [30, 19, 40]), SHORT],
   ['feed-justified-error', 'a cursor that the logs must still have', refused(20, [30, 30, 30])],
   ['feed-justified-error', 'a time although one log has everything', { ...AT_A_TIME, ...refused(undefined, [0, 30]) }, SHORT],
   ['feed-justified-error', "a refusal of 'start'", refused(undefined, [30]), SHORT],

@@ -102,10 +102,13 @@ export const FEED_CHECKERS: WorkloadCheckers<FeedHistory, FeedException> = {
 const textOf = ({ index, number }: Placed, { name }: Consumer): string =>
   `message ${number} with the index ${index} for ${name}`
 
-/** Only the logs' time records could tell which index a time has, so any trimmed log may lack it. */
+/**
+ * A log that lacks the message of a cursor may be unable to tell whether it is of this history. Only the logs' time
+ * records could tell which index a time has, so any trimmed log may lack it.
+ */
 function isGone({ index, reaches }: Refusal, { beginning }: Consumer): boolean {
   if (index === undefined && beginning?.is === 'start') return false
-  return reaches.every(reach => reach > (index ?? 0))
+  return reaches.every(reach => reach >= Math.max(1, index ?? 0))
 }
 
 /** The messages of the log that a consumer must get, and has not got. */
