@@ -1,7 +1,15 @@
+import { asBytes } from '../base/input/quantities.js'
 import type { LogPort } from '../base/ports.js'
+import { SEGMENT_BYTES } from '../log/disk-log.js'
 import type { JoinOptions } from '../runtime/join-options.js'
 import { SeededRandom } from './random.js'
 import { SimDisk } from './sim-disk.js'
+
+/**
+ * A log with so much between its checkpoints gets segments of the real size. With the small ones of `SimDisk`, each
+ * large message would wait for the syncs of a new file.
+ */
+const LARGE_LOG_BYTES = 1 << 20
 
 /** Simulated time. */
 interface Time {
@@ -24,12 +32,15 @@ export class Disks {
 
   open(host: string, group: string, { log, byzantine }: JoinOptions): Promise<LogPort> {
     const { dir, sync = 'interval' } = log!
+    const checkpointBytes = asBytes(log!.checkpointBytes ?? 0)
+    const isLarge = checkpointBytes >= LARGE_LOG_BYTES && checkpointBytes < Number.POSITIVE_INFINITY
     return this.get(host, dir).open({
       group,
       isByzantine: byzantine !== undefined,
       salt: this.#random.next(),
       sync,
       toleratesDamage: true,
+      ...(isLarge && { segmentBytes: SEGMENT_BYTES }),
     })
   }
 
