@@ -17,6 +17,13 @@ export const ACCEPTED: readonly Accepted[] = [
       'A restarted server fetches each state machine from a member that has it. That keeps the copies equal if `apply` has changed',
   },
   {
+    program: 'restart of two servers',
+    count: 'bytesSent',
+    most: 66_000,
+    reason:
+      'The count depends on the timing of the restart. Other seeds give 48 to 64 kB in the best release, and 52 to 63 kB now',
+  },
+  {
     program: 'daily maps',
     count: 'checkpoints',
     most: 6,
