@@ -49,7 +49,7 @@ describe('a returning server', () => {
     expect(await numbersAt(world, 'c')).toEqual(range(1, 100 + count))
   })
 
-  test('gets a checkpoint if it has no room for them', async () => {
+  test('gets a checkpoint if it has no room for them', { tags: 'slow' }, async () => {
     const world = await withAbsentServer()
     allowWarnings('TUTTI_HISTORY_SHORT')
     await world.serve('c', { log: { keepBytes: 50_000 } })
@@ -58,7 +58,7 @@ describe('a returning server', () => {
     expect(await numbersAt(world, 'c')).toEqual(range(1, 410))
   })
 
-  test('gets a checkpoint after all if a kept file is damaged', async () => {
+  test('gets a checkpoint after all if a kept file is damaged', { tags: 'slow' }, async () => {
     const world = await withAbsentServer()
     for (const name of 'ab') damageFile(world.disk(name, 'log'), world.keptFilesOf(name).at(-3), 'corrupted', 0.5)
     await world.serve('c')

@@ -41,7 +41,7 @@ describe('a subscription with `from`', () => {
     expect(reader.numbers).toEqual(range(6, 105))
   })
 
-  test('starts at an age or a date, and at a future date like now', async () => {
+  test('starts at an age or a date, and at a future date like now', { tags: 'slow' }, async () => {
     const world = await new FeedWorld().begin()
     await world.publish(60)
     await world.run(5_000)
@@ -105,7 +105,7 @@ describe('a subscription with `from`', () => {
     expect(reader.numbers).toEqual(range(1, 40))
   })
 
-  test('has a cursor that passes the messages of other topics', async () => {
+  test('has a cursor that passes the messages of other topics', { tags: 'slow' }, async () => {
     allowWarnings('TUTTI_HISTORY_SHORT')
     const world = await new FeedWorld({ keepBytes: 20_000 }).begin()
     const bus = await world.client('x')
@@ -136,7 +136,7 @@ describe('a subscription with `from`', () => {
     for (const { error } of readers) expect(error).toMatchObject({ code: 'ERR_TUTTI_CURSOR', message: /not part of/ })
   })
 
-  test('asks another server if one is silent, or has a shorter history', async () => {
+  test('asks another server if one is silent, or has a shorter history', { tags: 'slow' }, async () => {
     const world = await new FeedWorld().begin()
     await world.publish(200)
     world.crash('b')
@@ -149,7 +149,9 @@ describe('a subscription with `from`', () => {
     for (const { numbers } of readers) expect(numbers).toEqual(range(1, 200))
   })
 
-  test('advances although every server needs longer than the failure timeout for a page', async () => {
+  test('advances although every server needs longer than the failure timeout for a page', {
+    tags: 'slow',
+  }, async () => {
     const world = await new FeedWorld().begin()
     await world.publish(100)
     const bus = await world.client('x')
