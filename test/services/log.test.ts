@@ -276,7 +276,7 @@ describe('a checkpoint', () => {
     const group = await sim.join('orders', {
       name,
       packetBytes: 512,
-      log: { dir: 'log' },
+      log: { dir: 'log', keepBytes: 0 },
       state: {
         snapshot: () => String(state.count),
         async restore(chunks) {
