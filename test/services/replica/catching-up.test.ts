@@ -7,7 +7,7 @@ import { LOGS, PARTS, servers } from './shop.js'
 const CORRECTED = { apply: (parts, length) => void parts.push('y'.repeat(length)) }
 
 async function running() {
-  const world = servers(LOGS)
+  const world = servers({ log: { ...LOGS.log, keepBytes: 0 } })
   const { sim, groups } = world
   const counts = { snapshots: 0 }
   const snapshot = parts => {

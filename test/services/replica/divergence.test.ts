@@ -77,7 +77,12 @@ test('a checkpoint borrows a state that only another server has open', { tags: '
   const { sim, join, open, cutPower, checkpoint, reports } = servers(LOGS)
   await Promise.all([...'abc'].map(name => join(name)))
   const a = await open('a', SHOP)
-  for (const id of 'xyz') await sim.until(a.send(1, { id })).then(() => checkpoint('bc'))
+  for (const id of 'xyz') {
+    await sim.until(a.send(1, { id }))
+    // The others may learn a little later that the change is durable.
+    await sim.run(100)
+    await checkpoint('bc')
+  }
   expect(reports).toEqual([])
   cutPower()
   await Promise.all([...'bc'].map(name => join(name)))
