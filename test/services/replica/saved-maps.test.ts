@@ -9,7 +9,7 @@ beforeEach(() => {
   sim = newWorld()
 })
 
-const open = (name: string) => sim.join('orders', { name, packetBytes: 512, log: { dir: 'log' } })
+const open = (name: string) => sim.join('orders', { name, packetBytes: 512, log: { dir: 'log', keepBytes: 0 } })
 const mapAt = (group: Group, name: string) => sim.until(ReplicatedMap.open<number>(group, name))
 
 /** Writes the keys 0 to 9 again and again, and a checkpoint after every hundred changes. Returns the bytes of the log after each checkpoint. */

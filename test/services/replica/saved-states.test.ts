@@ -74,7 +74,7 @@ describe('a state that all have closed', { tags: 'slow' }, () => {
   })
 
   test('lets automatic checkpoints trim the log', async () => {
-    const { sim, other, play, reports } = await club({ checkpointBytes: 100_000 })
+    const { sim, other, play, reports } = await club({ checkpointBytes: 100_000, keepBytes: 0 })
     const { state } = await play('a', 'e4')
     for (let i = 0; i < 100; i++) await sim.until(other.send('x'.repeat(10_000)))
     const files = [...sim.disk('b', 'log').files].filter(([name]) => name !== 'reserve')
