@@ -7,7 +7,7 @@ import { allowWarnings } from '../../warnings/warnings.js'
 test('a member that re-forms the group while its log is being replaced continues after its own messages', async () => {
   allowWarnings('TUTTI_POSSIBLE_LOSS')
   const world = new SeatedWorld()
-  const [a, , c] = await world.found()
+  const [a, , c] = await world.found(undefined, { log: { dir: 'log', sync: 'never', keepBytes: 0 } })
   const map = await world.openMap(c)
   for (let i = 0; i < 50; i++) await world.until(map.set('apples', i))
   const connect = world.partition(['c'])
