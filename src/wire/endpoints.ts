@@ -1,5 +1,8 @@
 import type { Endpoint } from '../base/types.js'
 
+/** Two clients can have one endpoint, as on two Docker bridges. The second one's port in the view is this much higher. */
+export const ALIAS_STEP = 1_024
+
 /** The endpoint in these fields of a frame. Undefined if they are missing or out of range. */
 export const endpointIn = ({
   address,
@@ -18,6 +21,19 @@ const hostOf = (address: string): string => (address.includes('%') ? address.spl
 
 /** An endpoint as the key of a map. */
 export const keyOf = ({ address, port }: Endpoint): string => `${address} ${port}`
+
+/** A map by endpoint, for look-ups that come with every datagram. Unlike `keyOf`, it allocates nothing. */
+export class EndpointMap<Value> {
+  readonly #byHost = new Map<string, Map<number, Value>>()
+
+  get({ address, port }: Endpoint): Value | undefined {
+    return this.#byHost.get(hostOf(address))?.get(port)
+  }
+
+  set({ address, port }: Endpoint, value: Value): void {
+    this.#byHost.getOrInsertComputed(hostOf(address), () => new Map()).set(port, value)
+  }
+}
 
 /** An endpoint as people write it. */
 export const textOf = ({ address, port }: Endpoint): string =>

@@ -1,38 +1,24 @@
+import { isClientIn } from './clients.js'
+import { hasFeature, RELAYS } from './features.js'
+import { VOTERS_MAX_MIN } from './limits.js'
 import { holdsSeat } from './seats.js'
 import type { AgreedView } from './view-codec.js'
 
 /**
- * Who talks to whom in a view: docs/internals/large-groups.md.
- *
- *      rank     0  1  2 │ 3  4  5  6  7  8  9 10 11
- *               core    │ followers
- *      section  0  0  0  0  1  1  1  1  2  2  2  2
- *      heads             ▲           ▲           ▲
- *
- * The members of the core send heartbeats and watch each other, and only they can have a vote. Followers report through
- * the head of their section. Without `votersMax`, or with no more members than that, the core is the whole view.
+ * The largest view in which clients send heartbeats. Their number grows with the square of the view. But up to this
+ * size they cost little, and a view without followers confirms a safe message in fewer hops.
  */
-export class Topology {
+export const BEATING_CLIENTS_VIEW_MAX = 16
+
+/** The sections of a view with that many members. */
+export class Sections {
   readonly size: number
-  readonly coreSize: number
   /** With the square root of the view's size, a head hears as many members as a sender hears heads. */
   readonly sectionSize: number
 
-  constructor({
-    members,
-    votersMax,
-  }: { readonly members: ArrayLike<unknown>; readonly votersMax?: number | undefined }) {
-    this.size = members.length
-    this.coreSize = Math.min(this.size, votersMax ?? this.size)
-    this.sectionSize = Math.ceil(Math.sqrt(this.size))
-  }
-
-  get hasFollowers(): boolean {
-    return this.coreSize < this.size
-  }
-
-  isFollower(rank: number): boolean {
-    return rank >= this.coreSize
+  constructor(size: number) {
+    this.size = size
+    this.sectionSize = Math.ceil(Math.sqrt(size))
   }
 
   sectionOf(rank: number): number {
@@ -49,6 +35,40 @@ export class Topology {
    */
   headOf(rank: number): number {
     return Math.min(this.size, this.firstOf(rank) + this.sectionSize) - 1
+  }
+}
+
+/**
+ * Who talks to whom in a view: docs/internals/large-groups.md.
+ *
+ *      rank     0  1  2 │ 3  4  5  6  7  8  9 10 11
+ *               core    │ followers
+ *      section  0  0  0  0  1  1  1  1  2  2  2  2
+ *      heads             ▲           ▲           ▲
+ *
+ * The members of the core send heartbeats and watch each other, and only they can have a vote. Followers report through
+ * the head of their section. The followers are the members beyond `votersMax`, and the clients of a large view.
+ */
+export class Topology extends Sections {
+  readonly coreSize: number
+
+  constructor(view: Pick<AgreedView, 'members' | 'votersMax' | 'features' | 'logged'>) {
+    const { members, votersMax = members.length } = view
+    super(members.length)
+    const servers =
+      members.length > BEATING_CLIENTS_VIEW_MAX && hasFeature(view, RELAYS)
+        ? members.findLastIndex(peer => peer.voter || !isClientIn(view, peer)) + 1
+        : members.length
+    // In a smaller core, too few members would watch the first follower to exclude it.
+    this.coreSize = Math.min(this.size, votersMax, Math.max(servers, VOTERS_MAX_MIN))
+  }
+
+  get hasFollowers(): boolean {
+    return this.coreSize < this.size
+  }
+
+  isFollower(rank: number): boolean {
+    return rank >= this.coreSize
   }
 }
 

@@ -52,6 +52,7 @@ const COUNTERS: Record<Exclude<NumericStat, 'droppedPackets' | keyof Sending>, [
   packetsIn: ['packets_received', 'Packets that arrived; a datagram can have several'],
   packetsOut: ['packets_sent', 'Packets that this member has sent'],
   bytesOut: ['bytes_sent', 'Bytes of the packets with messages or repairs that this member has sent'],
+  relayedBytes: ['bytes_relayed', 'Bytes that a client has sent through a server, or that a server has passed on'],
   nacksSent: ['nacks_sent', 'Requests for lost packets'],
   nacksSuppressed: ['nacks_suppressed', 'Requests that were not sent, because another member had sent one'],
   repairsSent: ['repairs_sent', 'Packets that this member has sent again'],

@@ -17,6 +17,9 @@ const FULL = new Set(['EAGAIN', 'ENOBUFS'])
 const REFUSED_MS = 1_000
 /** Datagrams that may wait in dgram for room in the send buffer: more than a window of full packets. */
 export const QUEUED_MAX = 4096
+/** The queue is long if it has this many datagrams, or if one has been in it for this time. */
+const LONG_QUEUE = QUEUED_MAX / 4
+const LONG_QUEUE_MS = 20
 
 /** The longest datagram within a host. macOS and the BSDs limit it by `net.inet.udp.maxdgram`. */
 const localBytesMax = (): number => (['linux', 'win32'].includes(process.platform) ? TRAIN_BYTES_MAX : 9_216)
@@ -61,6 +64,9 @@ export class DatagramSender {
   readonly #localAddress: string | undefined
   #copies = new ArrayBuffer(0)
   #copiedBytes = 0
+  /** So many of the pending datagrams have been in the queue since `#markedAtMs`. */
+  #marked = 0
+  #markedAtMs = 0
 
   constructor(
     socket: Socket,
@@ -78,6 +84,17 @@ export class DatagramSender {
     this.path = this.#usesTrains ? 'trains' : 'datagrams'
     this.#onError = failed
     if (trains && !native) this.#localAddress = scoped(at.address, at)
+  }
+
+  /** Whether datagrams wait for the link, because the send buffer is full. */
+  get isQueueLong(): boolean {
+    if (this.pending === 0) return false
+    if (this.#marked === 0) {
+      this.#marked = this.pending
+      this.#markedAtMs = performance.now()
+    }
+    const queued = this.#socket.getSendQueueCount()
+    return queued >= LONG_QUEUE || (queued > 0 && performance.now() - this.#markedAtMs >= LONG_QUEUE_MS)
   }
 
   /**
@@ -234,6 +251,7 @@ export class DatagramSender {
       this.sent--
       this.#onError(error)
     }
+    if (this.#marked > 0) this.#marked--
     if (--this.pending === 0) this.drained?.()
   }
 

@@ -49,6 +49,11 @@ export class ProbeSockets {
     this.#onAnswer = onAnswer
   }
 
+  /** Whether a socket can be spared for a probe on which no suspicion waits. */
+  get hasSpare(): boolean {
+    return this.#sockets.size < SOCKETS_MAX / 2
+  }
+
   /** Returns false if no socket is left for this endpoint. */
   probe(to: Endpoint, bytes: Uint8Array): boolean {
     const key = `${to.address} ${to.port}`

@@ -2,6 +2,8 @@
 const QUANTUM_MS = 2
 /** Unused sending time carries over up to this amount, because timers fire late. */
 const CARRY_MS = 10
+/** How far relayed packets may run ahead of the rate. */
+const RELAYED_MS_MAX = 50
 
 /**
  * Enforces `bytesPerSecondMax` across all streams of a member, with a virtual clock that each byte advances. The clock
@@ -41,6 +43,19 @@ export class RateLimit {
 
   endTurn(): void {
     this.#paidInTurnAtMs = this.#paidAtMs
+  }
+
+  /**
+   * Charges packets that this member passes on for others, unless its own streams would wait long behind them. These
+   * packets leave outside the turns.
+   */
+  admitRelayed(packets: number, packetBytes: number, nowMs: number): boolean {
+    if (this.#paidAtMs > nowMs + RELAYED_MS_MAX) return false
+    const before = this.#paidAtMs
+    this.#paidAtMs = Math.max(before, nowMs - CARRY_MS)
+    this.charge(packets * (packetBytes + this.overheadBytes))
+    this.#paidInTurnAtMs += this.#paidAtMs - before
+    return true
   }
 
   /** @param bytes  negative: a refund */

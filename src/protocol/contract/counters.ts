@@ -1,8 +1,9 @@
-import type { Endpoint, Sending, Stats } from '../../base/types.js'
+import type { Endpoint, RelayStats, Sending, Stats } from '../../base/types.js'
 
 /** The counters of the engine. Only the ports know `path` and `sealed`. */
 export type Counters = Omit<
   Stats,
+  | keyof RelayStats
   | 'path'
   | 'readPath'
   | 'sealed'

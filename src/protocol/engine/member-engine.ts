@@ -25,7 +25,10 @@ type Streams =
 type Parking = 'parked' | 'park' | 'unpark'
 
 /** What the runtime and the services use of `Engine`, and a Byzantine engine lacks as a whole. */
-export type CrashTolerantPart = Pick<Engine, 'endShortTurn' | FailureDetection | ViewChanges | Streams | Parking>
+export type CrashTolerantPart = Pick<
+  Engine,
+  'endShortTurn' | 'admitRelayed' | FailureDetection | ViewChanges | Streams | Parking
+>
 
 /** What the runtime drives: the crash-tolerant `Engine`, which documents each part, or the Byzantine one. */
 export interface MemberEngine extends Pick<Engine, State | Inputs> {

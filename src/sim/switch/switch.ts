@@ -49,6 +49,11 @@ export class Switch {
     return true
   }
 
+  /** The bytes in the send queue of a host. */
+  sendingBytes(name: string): number {
+    return this.#hosts.get(name)?.sending.bytes ?? 0
+  }
+
   /** Queues a frame that a host sends to the switch. Returns false if its send queue is full. */
   send(from: string, frame: QueuedFrame): boolean {
     return this.#host(from).sending.offer(frame, this.#links.of(from).sendQueueBytes)

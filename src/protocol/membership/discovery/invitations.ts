@@ -12,7 +12,12 @@ const JOINER_ANSWER_MS = 100
 /** Open invitations of one endpoint: more than a joiner requests in FRESH_MS. */
 const ENDPOINT_INVITATIONS_MAX = 16
 
-interface Invited extends Joiner {
+interface Invitee extends Joiner {
+  /** The incarnation of the member that has to make way for it. */
+  readonly displaced?: string | undefined
+}
+
+interface Invited extends Invitee {
   readonly sinceMs: number
 }
 
@@ -26,21 +31,21 @@ export class Invitations {
   readonly #shares = new Shares(this.#open, ENDPOINT_INVITATIONS_MAX)
   readonly #accepted = new Map<string, Invited>()
 
-  invite(nonce: number, joiner: Joiner, nowMs: number): void {
+  invite(nonce: number, joiner: Invitee, nowMs: number): void {
     this.#shares.claim(joiner.peer.endpoint, nonce)
     this.#open.set(nonce, { ...joiner, sinceMs: nowMs })
   }
 
   /**
-   * A joiner returned `nonce`. Returns when that invitation was sent, or undefined if it is not fresh. One that was
+   * A joiner returned `nonce`. Returns that invitation, or undefined if it is not fresh. One that was
    * sent while the group agreed on admitting the joiner is void once the joiner is among the `members`.
    */
-  accept(nonce: number, members: readonly Peer[], nowMs: number, invitedFrom?: Endpoint): number | undefined {
+  accept(nonce: number, members: readonly Peer[], nowMs: number, invitedFrom?: Endpoint): Invited | undefined {
     const invited = this.#open.get(nonce)
     if (invited === undefined || nowMs - invited.sinceMs > FRESH_MS) return undefined
     if (members.some(({ incarnation }) => incarnation === invited.peer.incarnation)) return undefined
     this.#accepted.set(invited.peer.incarnation, { ...invited, invitedFrom })
-    return invited.sinceMs
+    return invited
   }
 
   /** A joiner that was invited just before has not answered yet. */

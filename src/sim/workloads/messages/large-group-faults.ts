@@ -1,4 +1,4 @@
-import { Topology } from '../../../wire/topology.js'
+import { Sections } from '../../../wire/topology.js'
 import type { Simulation } from '../../simulation.js'
 import type { Actor } from './actor.js'
 import type { Fault } from './faults.js'
@@ -16,7 +16,7 @@ export function strikeRanks(
   if (view === undefined) return
   const names = view.members.map(({ name }) => name)
   const rank = Math.floor(place * names.length)
-  const head = new Topology(view).headOf(rank)
+  const head = new Sections(names.length).headOf(rank)
   if (kind === 'head-cut') return sim.at(untilMs, sim.cut(names[rank], names[head]))
   const victims = kind === 'rack' ? names.slice(rank, rank + Math.ceil(RACK_SHARE * names.length)) : [names[head]]
   for (const actor of actors) if (victims.includes(actor.name)) actor.crash({ backAtMs: untilMs, isSilent })

@@ -1,0 +1,79 @@
+import type { Endpoint } from '../../base/types.js'
+import { isClientIn } from '../../wire/clients.js'
+import { isSame } from '../../wire/endpoints.js'
+import { hasFeature, RELAYS } from '../../wire/features.js'
+import { memberTagOf } from '../../wire/relayed.js'
+import { Topology } from '../../wire/topology.js'
+import type { Roster } from '../contract/events.js'
+import type { Names } from './names.js'
+import { Route, SILENT_MS } from './route.js'
+
+/** A client takes another relay once its own has missed a heartbeat, and has had the time to answer a greeting. */
+const RELAY_MS = SILENT_MS + 50
+
+/** The routes of one member to the others in one view. */
+export class Routes {
+  /** This member's own tag. */
+  readonly tag: number
+  readonly isClient: boolean
+  readonly all: readonly Route[]
+  /** The routes whose paths are tested, and those of them that lead to clients. */
+  readonly tested: readonly Route[]
+  readonly clients: readonly Route[]
+  readonly #byTag = new Map<number, Route>()
+  /** The voters, in the order in which this client prefers them as its relay. A server has none. */
+  readonly #relays: readonly Route[]
+
+  /** @param before  the routes of this member's last view, which go on where they still fit */
+  constructor(
+    endpoints: readonly Endpoint[],
+    { view, rank: self }: Roster,
+    before: Routes | undefined,
+    names: Names,
+    random: () => number,
+  ) {
+    this.tag = memberTagOf(view.members[self].incarnation)
+    this.isClient = isClientIn(view, view.members[self])
+    const topology = new Topology(view)
+    const relays: Route[] = []
+    for (const [rank, member] of view.members.entries()) {
+      if (rank === self) continue
+      const [tag, name, isClient] = [memberTagOf(member.incarnation), endpoints[rank], isClientIn(view, member)]
+      const known = before?.tag === this.tag ? before.of(tag) : undefined
+      const route =
+        known !== undefined && isSame(known.name, name)
+          ? known
+          : new Route(tag, member.name, name, isClient ? names.placeOf(name) : name, random())
+      route.role = isClient ? 'client' : topology.isFollower(rank) ? 'follower' : 'core'
+      // Two members go on using the feature when a third one joins without it.
+      route.isTested = (isClient || this.isClient) && (known?.isTested === true || hasFeature(view, RELAYS))
+      if (member.voter && !isClient && route.isTested) relays.push(route)
+      this.#byTag.set(tag, route)
+    }
+    this.all = [...this.#byTag.values()]
+    this.tested = this.all.filter(route => route.isTested)
+    this.clients = this.tested.filter(route => route.isClient)
+    const first = (this.tag >>> 0) % relays.length
+    this.#relays = [...relays.slice(first), ...relays.slice(0, first)]
+  }
+
+  of(tag: number): Route | undefined {
+    return this.#byTag.get(tag)
+  }
+
+  /** Whether the packets for that member go through a server. They do until a test has shown a direct path. */
+  isRelayed(route: Route): boolean {
+    return route.isClient && route.isTested && route.path !== 'direct' && this.#relays.length > 0
+  }
+
+  /** Whether something else than the client's host may refuse a probe, although the client is alive. */
+  isShielded(route: Route): boolean {
+    return route.isClient && route.isTested && (!route.isOpen || this.isRelayed(route))
+  }
+
+  /** The server through which this client sends now. */
+  relay(nowMs: number): Route {
+    for (const route of this.#relays) if (nowMs < route.heardAtMs + RELAY_MS) return route
+    return this.#relays[0]
+  }
+}
