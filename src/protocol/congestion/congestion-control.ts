@@ -6,6 +6,7 @@ import { Flight, type Measurement, type SentPackets } from './flight.js'
 import type { LimitingReceivers } from './limiting-receivers.js'
 import { Pacer } from './pacer.js'
 import type { Path } from './path.js'
+import type { RelayWitnesses } from './relay-witnesses.js'
 
 /** Packets leave this much faster than a window per round trip, so that the window sets the rate (RFC 9002, 7.7). */
 const PACING_GAIN = 1.25
@@ -64,6 +65,8 @@ export class CongestionControl {
   readonly flight: Flight
   /** Undefined: every receiver answers every request. */
   limiting: LimitingReceivers | undefined
+  /** Exists if a server may relay the stream. */
+  witnesses: RelayWitnesses | undefined
   /** Number of streams at the receiver, if there is only one and it has reported that. */
   streamsAtReceiver = 1
   /** Some receiver's application blocks its event loop. More packets would only bury the heartbeats in its socket. */
@@ -186,7 +189,15 @@ export class CongestionControl {
 
   /** How long a repair is in transit. An earlier NACK for the same packet does not show that the repair was lost. */
   get repairMs(): number {
-    return Math.min(this.path.estimate.delayMs, ROUND_TRIP_MS_MAX)
+    const ms = Math.min(this.path.estimate.delayMs, ROUND_TRIP_MS_MAX)
+    // A relay's queue can be longer. A repair for each repeated NACK would then keep it full.
+    return this.isRelayed ? Math.max(ms, this.#witnessesAwaitedMs) : ms
+  }
+
+  /** For how long neither witness has answered. */
+  get #witnessesAwaitedMs(): number {
+    const nowMs = this.#turnAtMs
+    return nowMs - Math.max(...this.witnesses!.ranks.map(rank => this.flight.awaitedSinceMs(rank, nowMs)))
   }
 
   /** How long to wait for the reports on the last packet before sending a tail probe. */
@@ -232,6 +243,7 @@ export class CongestionControl {
   beginTurn(nowMs: number, isHeld: boolean): void {
     const { path, flight } = this
     this.#turnAtMs = nowMs
+    this.witnesses?.tick(nowMs)
     if (isHeld) this.#heldAtMs = nowMs
     this.#wasAppLimited ||= this.isAppLimited
     this.onSent(nowMs)
@@ -257,12 +269,18 @@ export class CongestionControl {
       streams: this.#streams,
       knowsAllStreams: this.streamsAtReceiver === 1,
       isByzantine: !this.#options.isCrashTolerant,
+      isRelayed: this.isRelayed,
     }
     const sender = { wasLimited: this.#wasLimited, wasAppLimited: this.#wasAppLimited }
     this.path.endRound({ bytesPerMs, durationMs, ...load, ...sender, ...round }, this.#bytesMax)
     this.#wasLimited = this.#wasAppLimited = false
     this.#roundAtMs = nowMs
     this.#roundArrivedBytes = arrivedBytes
+  }
+
+  /** Whether a server relays the stream to several receivers. */
+  get isRelayed(): boolean {
+    return this.witnesses !== undefined && this.witnesses.ranks.length > 0
   }
 
   get isAppLimited(): boolean {
@@ -334,6 +352,8 @@ export class CongestionControl {
     const { flight } = this
     const overdueMs = this.#overdueMs
     if (!flight.hasSilent && nowMs <= flight.unansweredSinceMs + overdueMs) return flight.seenBytes
+    // Two receivers hardly pause together, and more packets would only lengthen the queue in which theirs wait.
+    if (this.isRelayed && this.#witnessesAwaitedMs > overdueMs) return flight.seenBytes
     const sizes = { windowBytes: this.#flightBytesMax, bufferBytes: this.#options.bufferBytes / this.#streams }
     return flight.drainedBytes({ overdueMs, bytesPerMs: this.#silentBytesPerMs, ...sizes }, nowMs)
   }

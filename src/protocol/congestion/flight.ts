@@ -177,16 +177,18 @@ export class Flight {
     const { packedBytes } = this.#packets
     let drainedBytes = packedBytes
     for (let receiver = 0; receiver < this.#missed.length; receiver++) {
-      const seen = this.seen.of(receiver)
-      const seenBytes = this.#packets.bytesUpTo(seen)
-      const unansweredSinceMs = Math.max(
-        this.#answeredAtMs[receiver],
-        this.#requests[this.#countUpTo(seen)]?.sentMs ?? nowMs,
-      )
+      const seenBytes = this.#packets.bytesUpTo(this.seen.of(receiver))
+      const unansweredSinceMs = this.awaitedSinceMs(receiver, nowMs)
       const bytes = this.#silent.drainedBytesOf(receiver, seenBytes, packedBytes, unansweredSinceMs, policy, nowMs)
       drainedBytes = Math.min(drainedBytes, bytes)
     }
     return drainedBytes
+  }
+
+  /** Since when a report of that receiver has been outstanding. */
+  awaitedSinceMs(receiver: number, nowMs: number): number {
+    const request = this.#requests[this.#countUpTo(this.seen.of(receiver))]
+    return Math.max(this.#answeredAtMs[receiver], request?.sentMs ?? nowMs)
   }
 
   /** Records that the next packet requests a report. */

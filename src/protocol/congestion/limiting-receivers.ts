@@ -60,7 +60,7 @@ export class LimitingReceivers {
   readonly #stream: PolledStream
   readonly #topology: Topology
   readonly #self: number
-  readonly #fixed: number[] | undefined
+  readonly #fixed: (() => number[]) | undefined
   /** Limiting receivers that have not answered a poll as such. Nothing shows yet that they can be spared. */
   readonly #untried = new Set<number>()
   readonly #backlogs = new Map<number, { readonly seenBytes: number; readonly atMs: number }>()
@@ -84,8 +84,8 @@ export class LimitingReceivers {
   /** By receiver: the losses that the flight has been told of. */
   readonly #counted: Int32Array
 
-  /** @param fixed  the receivers that set the rate whatever the others report */
-  constructor(flight: Flight, stream: PolledStream, topology: Topology, self: number, fixed?: number[]) {
+  /** @param fixed  returns the receivers that set the rate whatever the others report */
+  constructor(flight: Flight, stream: PolledStream, topology: Topology, self: number, fixed?: () => number[]) {
     const { size } = topology
     this.#flight = flight
     this.#stream = stream
@@ -200,10 +200,13 @@ export class LimitingReceivers {
   #choose(hasPolled: boolean): void {
     if (this.ranks === undefined) {
       if (this.#polls.length < 2 || distance(this.#flight.seen.min, this.#polls[1].seq) < 0) return
-      this.ranks = this.#fixed ?? []
+      this.ranks = this.#fixed?.() ?? []
       this.#flight.isSampled = true
     }
-    if (this.#fixed !== undefined) return
+    if (this.#fixed !== undefined) {
+      if (hasPolled) this.ranks = this.#fixed()
+      return
+    }
     if (hasPolled) this.#prune()
     this.#addWorst(this.#lateMs, highest(this.#lateMs, this.#sources) + LATER_MS)
     this.#addWorst(this.#lossRates, 2 * highest(this.#lossRates, this.#sources) + MORE_LOSS)

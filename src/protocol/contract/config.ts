@@ -36,6 +36,8 @@ export interface EngineConfig extends Pick<MembershipOptions, Passed>, Partial<P
   readonly timeOfDayMs: () => number
   /** How long the datagram that the engine is taking has waited in this host. */
   readonly waitedMs?: (packet: number) => number
+  /** See `Environment`. Default: never. */
+  readonly isRelayed?: (to: Endpoint) => boolean
   /** For this member's reports. */
   readonly sealing?: () => Sealing | undefined
   readonly memoryUse?: () => MemoryUse | undefined

@@ -15,6 +15,14 @@ import { Repair, type RepairEmit, SENDER_ROUNDS } from '../multicast/repair.js'
 import { RoundTrip } from '../multicast/round-trip.js'
 import type { SendWindow } from '../multicast/send-window.js'
 
+/**
+ * A relayed packet is usually late or lost because a server's link is full. NACKs to all members, and their repairs,
+ * would need such links too, and no congestion window limits them. So the others are asked only after that many rounds,
+ * and only if the sender has filled no gap for that long.
+ */
+const RELAYED_ROUNDS = 10
+const RELAYED_PATIENCE_MS = 1_000
+
 export interface LossRecoveryOptions {
   /** By rank. */
   readonly endpoints: readonly Endpoint[]
@@ -36,6 +44,8 @@ export interface LossRecoveryOptions {
   readonly windowOf: (rank: number) => ReceiveWindow | SendWindow
   /** As in `Environment`. Default: false. */
   readonly hasPeers?: boolean
+  /** As in `Environment`. Default: never. */
+  readonly isRelayed?: (rank: number) => boolean
   /** As in `SendStreamOptions`. */
   readonly hasShortStrides?: boolean
   /** Whether the receivers read parity, and more packets are about to follow. Default: never. */
@@ -54,6 +64,8 @@ export class LossRecovery {
   readonly #hold = new ParityHold()
   readonly #repair: Repair
   readonly #trains: RepairTrains
+  /** By origin: when a missing packet last arrived. */
+  readonly #filledAtMs: number[] = []
   #options: LossRecoveryOptions
 
   constructor(options: LossRecoveryOptions) {
@@ -102,6 +114,7 @@ export class LossRecovery {
 
   /** A missing packet arrived. */
   onFilled(rank: number, seq: number, nowMs: number): void {
+    this.#filledAtMs[rank] = nowMs
     this.#nacks.onFilled(rank, seq, nowMs)
     this.#repair.onDuplicate(rank, seq, nowMs)
   }
@@ -156,7 +169,8 @@ export class LossRecovery {
     const emit: RepairEmit = (origin, seq, to, round, partners) => {
       if (partners.length > 0) return this.#sendParity([seq, ...partners])
       this.#resend(origin, seq, to, round)
-      if (round > 0 && !throttle.isBandwidthLimited) again.push(() => this.#resend(origin, seq, to, round))
+      if (round > 0 && !throttle.isBandwidthLimited && !throttle.congestion?.isRelayed)
+        again.push(() => this.#resend(origin, seq, to, round))
     }
     this.#repair.tick(nowMs, emit, admitsAtMs)
     // A packet that was lost twice delays everything behind it, in total order the messages of all senders. A second
@@ -182,13 +196,21 @@ export class LossRecovery {
     this.#nacks.tick(nowMs, (rank, gaps) => {
       const toSender: tutti.Gap.$Properties[] = []
       for (const { round, ranges } of gaps) {
+        // In the sender's last round, it answers a lone request by unicast.
+        if (this.#sparesRelay(rank, round, nowMs)) toSender.push({ rank, round: SENDER_ROUNDS - 1, ranges })
         // If NACKs do not suppress each other, the first ones concern the sender alone.
-        const isForSender = round < SENDER_ROUNDS && !this.roundTrip.suppresses
-        ;(isForSender ? toSender : toAll).push({ rank, round, ranges })
+        else (round < SENDER_ROUNDS && !this.roundTrip.suppresses ? toSender : toAll).push({ rank, round, ranges })
       }
       if (toSender.length > 0) this.#nack(this.#options.endpoints[rank], toSender)
     })
     if (toAll.length > 0) this.#nack(this.#options.everyone, toAll)
+  }
+
+  /** Whether a request concerns the sender alone, because it passes a server. */
+  #sparesRelay(origin: number, round: number, nowMs: number): boolean {
+    const { isRelayed, throttle } = this.#options
+    if (throttle.isClosing || !isRelayed?.(origin)) return false
+    return round < RELAYED_ROUNDS || nowMs - (this.#filledAtMs[origin] ?? 0) < RELAYED_PATIENCE_MS
   }
 
   #nack(to: Endpoint | null, gaps: tutti.Gap.$Properties[]): void {
