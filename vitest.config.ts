@@ -121,7 +121,7 @@ const lowestPeers = {
     ...everyStage,
     name: 'lowest-peers',
     include: [
-      'test/integrations/{mqemitter,mqtt-faults,peer-versions}.test.ts',
+      'test/integrations/{mqemitter,mqtt-faults,mqtt-order,peer-versions}.test.ts',
       'test/integrations/socket.io/{adapter,edges}.test.ts',
       'test/system/real/postgresql.test.ts',
     ],

@@ -54,7 +54,7 @@ export class MQEmitterTutti extends LocalEmitter {
       const channel = joined.channel(name)
       channel.isOfAdapter = true
       return channel
-        .on('view', (_, change) => this.persistence.catchUp?.onView(change))
+        .on('view', (_, change) => this.persistence.onView(change))
         .on('message', message => this.#deliver(message, message.from.name === joined.self.name))
     }
     // If the group has already joined, add the listener synchronously, so that no message is missed.
@@ -84,7 +84,7 @@ export class MQEmitterTutti extends LocalEmitter {
     } catch (error) {
       return queueMicrotask(() => settle(error as Error))
     }
-    const sent = this.#send(bytes).then(() => settle(), settle)
+    const sent = this.#send(message, bytes).then(() => settle(), settle)
     const { broker, backpressure } = this.persistence
     if (broker !== undefined) backpressure.add(sent, bytes.length + OVERHEAD_BYTES, broker.clients[message.clientId])
   }
@@ -99,10 +99,11 @@ export class MQEmitterTutti extends LocalEmitter {
     )
   }
 
-  async #send(bytes: Uint8Array): Promise<void> {
-    await this.persistence.stored
-    const channel = await this.#channel
-    await channel.send(bytes, { order: 'total', safe: true })
+  #send(message: Message, bytes: Uint8Array): Promise<void> {
+    return this.persistence.emitOnceStored(message as PacketId, async () => {
+      const channel = await this.#channel
+      await channel.send(bytes, { order: 'total', safe: true })
+    })
   }
 
   #deliver({ data }: Delivered, isOwn: boolean): void {

@@ -146,10 +146,16 @@ test('a broker that cannot catch up disconnects its persistent sessions, which r
 describe('a broker with 16 MiB of undelivered messages', SLOW, () => {
   const MIB = 'x'.repeat(2 ** 20)
   const acknowledged = ({ log }: Device) => log.filter(line => line === 'puback').length
+  let readCount: number
 
   async function connect(...devices: Device[]): Promise<void> {
     await world.serve('a', { servers: 1, log: { dir: 'log' }, packetBytes: 8_000 })
-    const x = await start('x', { ...CLIENT, packetBytes: 8_000 })
+    const authorizePublish: AedesOptions['authorizePublish'] = (_, __, done) => {
+      readCount++
+      done()
+    }
+    const x = await start('x', { ...CLIENT, packetBytes: 8_000 }, { authorizePublish })
+    readCount = 0
     for (const device of devices) device.connect(x)
     await idle()
   }
@@ -169,7 +175,7 @@ describe('a broker with 16 MiB of undelivered messages', SLOW, () => {
     await connect(writer)
     if (hasListener) writer.socket.on('data', () => {})
     await burst(writer, 20)
-    expect(acknowledged(writer)).toBe(16)
+    expect([readCount, acknowledged(writer)]).toEqual([16, 0])
     for (let i = 0; i < 40; i++) await pass(500)
     writer.publish('orders', 'last', 1)
     await idle()

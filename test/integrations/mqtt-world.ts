@@ -33,11 +33,14 @@ export async function settle(sim: Simulation, groups: readonly Group[]): Promise
 /** An MQTT client on an in-memory connection. It logs all that it sees, except for the message IDs, which are random. */
 export class Device {
   readonly log: string[] = []
+  /** The same in full. */
+  readonly packets: Packet[] = []
   /** The device does not answer packets of this type. */
   ignored: 'publish' | 'pubrel' | 'pubrec' | undefined
   readonly #id: string
   #connection: Duplex | undefined
   #lastId = 0
+  #protocolVersion = 4
 
   constructor(id: string) {
     this.#id = id
@@ -57,8 +60,9 @@ export class Device {
   }
 
   connect(broker: Aedes, options: Partial<IConnectPacket> = {}): void {
-    const packets = parser().on('packet', packet => this.#receive(packet))
+    const packets = parser(options).on('packet', packet => this.#receive(packet))
     this.ignored = undefined
+    this.#protocolVersion = options.protocolVersion ?? 4
     this.#connection = new Duplex({
       read() {},
       write(chunk, _, done) {
@@ -87,11 +91,12 @@ export class Device {
   }
 
   send(packet: Packet): void {
-    this.#connection!.push(generate(packet))
+    this.#connection!.push(generate(packet, { protocolVersion: this.#protocolVersion }))
   }
 
   #receive(packet: Packet): void {
     packetCount++
+    this.packets.push(packet)
     const { cmd, messageId = 0 } = packet
     if (cmd === 'publish') this.log.push(`publish ${packet.topic} ${packet.payload} ${packet.qos} ${packet.retain}`)
     else if (cmd === 'connack') this.log.push(`connack ${packet.returnCode} ${packet.sessionPresent}`)

@@ -4,6 +4,7 @@ import { NOTHING } from '../../base/async.js'
 import type { BrokerChange, BrokerState } from '../../services/machines/mqtt/broker-state.js'
 import type { PacketId } from '../../services/machines/mqtt/packet.js'
 import type { Broker, ConnectedClient } from './aedes.js'
+import { isDirect } from './direct-messages.js'
 
 const HELD_BYTES_MAX = 64 * 2 ** 20
 
@@ -22,6 +23,8 @@ export class SessionCatchUp {
   readonly #post: (change: BrokerChange) => Promise<void>
   /** By incarnation: the id of the broker at that member, once it has queued a message. */
   readonly #brokerIds = new Map<string, string | undefined>()
+  /** By the id of a living broker: the number of its last queued message. */
+  readonly #lastQueued = new Map<string, number>()
   /** For each gap that is being filled: the clients that were connected at its end. */
   readonly #gaps = new Set<readonly ConnectedClient[]>()
   /** By the id of a broker: the number of its last message that was sent from a queue, until the emitter passes it. */
@@ -39,7 +42,10 @@ export class SessionCatchUp {
     this.#replica = replica
     this.#post = post
     replica.on('change', (change, { from }) => {
-      if (change[0] === 'enqueue') this.#brokerIds.set(from.incarnation, change[2].brokerId)
+      if (change[0] !== 'enqueue' || isDirect(change[2])) return
+      const { brokerId, brokerCounter } = change[2]
+      this.#brokerIds.set(from.incarnation, brokerId)
+      this.#lastQueued.set(brokerId!, brokerCounter!)
     })
   }
 
@@ -47,6 +53,7 @@ export class SessionCatchUp {
   onView({ left, stayed }: ViewChange): void {
     const departed = left.flatMap(({ incarnation }) => this.#brokerIds.get(incarnation) ?? [])
     for (const { incarnation } of left) this.#brokerIds.delete(incarnation)
+    for (const brokerId of departed) this.#lastQueued.delete(brokerId)
     if (stayed.length === 0) void this.#fill(() => true)
     else if (departed.length > 0) void this.#fill(brokerId => departed.includes(brokerId))
   }
@@ -64,6 +71,16 @@ export class SessionCatchUp {
     }
     this.#held.push(deliver)
     this.#heldBytes += bytes
+  }
+
+  /** A connecting client is sent its queue. Makes aedes drop these messages if they are also on their way to it. */
+  onResume({ duplicates }: ConnectedClient, queue: readonly PacketId[]): void {
+    for (const packet of queue) {
+      const { brokerId = '', brokerCounter = 0 } = packet
+      // A higher number is from a predecessor with the same id, and would hide the messages of the living broker.
+      const last = isDirect(packet) ? this.#broker.counter : (this.#lastQueued.get(brokerId) ?? 0)
+      if (brokerCounter <= last && brokerCounter > (duplicates[brokerId] ?? 0)) duplicates[brokerId] = brokerCounter
+    }
   }
 
   async #fill(mayHaveMissed: (brokerId: string) => boolean): Promise<void> {

@@ -4,12 +4,13 @@ import type { BrokerChange, BrokerState } from '../../services/machines/mqtt/bro
 
 interface PendingChange {
   change: BrokerChange
+  readonly isVoid: (() => boolean) | undefined
   readonly result: PromiseWithResolvers<void>
 }
 
 /**
- * Sends a broker's changes in order, and repeats those that an exclusion interrupts. aedes acknowledges a QoS 1 message
- * before it stores it, so the publisher would not send it again.
+ * Sends a broker's changes in order, and repeats those that an exclusion interrupts. aedes does not wait for many of
+ * them, so nobody else would repeat them.
  *
  * The changes go out in rounds, as in go-back-N. A round breaks off when the member's stint ends or a change is lost.
  * Once all its attempts have ended, the next round begins with the first change that is left.
@@ -35,8 +36,9 @@ export class ChangeQueue {
     return this.#stint !== this.#group.internals.stint
   }
 
-  send(change: BrokerChange): Promise<void> {
-    const pending = { change, result: Promise.withResolvers<void>() }
+  /** @param isVoid  is asked with a current copy before each attempt. If it returns true, the call resolves unsent */
+  send(change: BrokerChange, isVoid?: () => boolean): Promise<void> {
+    const pending = { change, isVoid, result: Promise.withResolvers<void>() }
     this.#changes.add(pending)
     if (this.#attemptCount === 0) this.#beginRound()
     else if (!this.#isBrokenOff) void this.#attempt(pending)
@@ -57,7 +59,7 @@ export class ChangeQueue {
     let isPostponed = false
     const isObsolete = (): boolean => {
       isPostponed = this.#isBrokenOff
-      return isPostponed
+      return isPostponed || pending.isVoid?.() === true
     }
     this.#attemptCount++
     try {

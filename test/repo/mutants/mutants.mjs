@@ -20,6 +20,7 @@ import { logMutants } from './log-mutants.mjs'
 import { machineMutants } from './machine-mutants.mjs'
 import { majorityMutants } from './majority-mutants.mjs'
 import { mapMutants } from './map-mutants.mjs'
+import { mqttMutants } from './mqtt-mutants.mjs'
 import { newcomerMutants } from './newcomer-mutants.mjs'
 import { operatorMutants } from './operator-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
@@ -54,6 +55,7 @@ import { viewMutants } from './view-mutants.mjs'
  */
 export const mutants = [
   ...byzantineMutants,
+  ...mqttMutants,
   ...newcomerMutants,
   ...restartMutants,
   ...restoreMutants,

@@ -39,6 +39,8 @@ interface Will {
   readonly brokerId: string
   /** The incarnation of the member on which that broker runs. */
   readonly incarnation: string
+  /** If another broker asks for the client, that broker publishes and deletes the will at once. */
+  readonly isHandedOver?: boolean
 }
 
 type SessionChange =
@@ -54,7 +56,8 @@ export type BrokerChange =
   | readonly ['enqueue', clientIds: readonly string[], packet: MqttPacket]
   | readonly ['put will', clientId: string, will: Will]
   | readonly ['delete will', clientId: string, brokerId: string | null]
-  | readonly ['barrier']
+  /** Changes nothing. With arguments, it asks a broker to close a client's connection. */
+  | readonly ['barrier', clientId?: string, brokerId?: string]
 
 export type Tables = [sessions: Map<string, Session>, retained: Map<string, MqttPacket>, wills: Map<string, Will>]
 

@@ -11,6 +11,10 @@ export interface MqttPacket extends PacketId {
   readonly payload: Buffer | string
   readonly qos: number
   readonly retain: boolean
+  /** Of MQTT 5. */
+  readonly properties?: { readonly willDelayInterval?: number }
+  /** The time of day at which aedes discards the message. */
+  readonly messageExpiry?: number
 }
 
 /** The originals of the copies that `withMessageId` has made. */
