@@ -74,9 +74,8 @@ describe('a device that moves from the broker c to b', () => {
 
   test('is online after the backlog of its old connection, which has withdrawn its will', SLOW, async () => {
     await connect()
-    for (const text of numbers(200)) pump.publish('status', text.padEnd(5_000, '.'), 0)
-    await turns()
-    pump.send({ cmd: 'disconnect' })
+    const backlog = Array(200).fill({ cmd: 'publish', topic: 'status', payload: '.'.repeat(5_000), qos: 0 })
+    pump.send(...backlog, { cmd: 'disconnect' })
     await turns()
     move()
     await pass(3_000, 5)
@@ -158,7 +157,6 @@ test('a new subscriber gets no retained value that has been replaced or removed 
   pump.connect(brokers[1], { clean: true })
   pump.subscribe('door/+', 0)
   while (pump.payloads.length === 0) await pass(1, 1)
-  // One of these is next, and the others are far behind it.
   const changed = numbers(100).slice(pump.payloads.length + 1)
   for (const door of changed) panel.publish(`door/${door}`, +door % 2 ? 'open' : '', 0, true)
   await turns(1)

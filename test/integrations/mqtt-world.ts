@@ -90,8 +90,10 @@ export class Device {
     this.#connection!.destroy()
   }
 
-  send(packet: Packet): void {
-    this.#connection!.push(generate(packet, { protocolVersion: this.#protocolVersion }))
+  /** The broker reads the packets at once. */
+  send(...packets: Packet[]): void {
+    const options = { protocolVersion: this.#protocolVersion }
+    this.#connection!.push(Buffer.concat(packets.map(packet => generate(packet, options))))
   }
 
   #receive(packet: Packet): void {

@@ -336,7 +336,7 @@ export class Persistence {
     if (publication === undefined) return send()
     if (publication.failure) throw publication.failure
     if (publication.client && this.#takeovers!.isSuperseded(publication.client))
-      throw new TuttiError('ERR_TUTTI_ABORTED', 'the message was dropped, because its client has connected again')
+      throw new TuttiError('ERR_TUTTI_EXCLUDED', 'the message was dropped, because another broker has its client now')
     await send()
     this.#publications!.onDelivered(message, publication)
   }
