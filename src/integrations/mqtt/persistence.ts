@@ -20,7 +20,7 @@ import { Backpressure } from './backpressure.js'
 import { SessionCatchUp } from './catch-up.js'
 import { ChangeQueue } from './change-queue.js'
 import { separateDirectMessages } from './direct-messages.js'
-import { type Publication, Publications } from './publications.js'
+import { type MqttPublication, Publications } from './publications.js'
 import { retainedStream } from './retained-stream.js'
 import { Takeovers } from './takeovers.js'
 
@@ -331,7 +331,7 @@ export class Persistence {
     client.will = will
   }
 
-  async #emit(message: PacketId, publication: Publication | undefined, send: () => Promise<void>): Promise<void> {
+  async #emit(message: PacketId, publication: MqttPublication | undefined, send: () => Promise<void>): Promise<void> {
     await this.#stored
     if (publication === undefined) return send()
     if (publication.failure) throw publication.failure
@@ -396,7 +396,7 @@ export class Persistence {
   }
 
   /** If the change fails, so does the publication. */
-  #store(change: BrokerChange, publication: Publication | undefined): void {
+  #store(change: BrokerChange, publication: MqttPublication | undefined): void {
     const sent = this.#send(change, publication?.client).catch(error => {
       if (publication !== undefined) publication.failure ??= error
       this.#reportUnstored(change, error)

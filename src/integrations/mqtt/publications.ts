@@ -3,7 +3,7 @@ import type { Broker, Client, ConnectedClient } from './aedes.js'
 import { PacketGate } from './packet-gate.js'
 
 /** A call of `broker.publish`, until the group has delivered its message or has failed to. */
-export interface Publication {
+export interface MqttPublication {
   readonly client: ConnectedClient | undefined
   /** The ID under which the client has sent the message. */
   readonly messageId: number | undefined
@@ -21,7 +21,7 @@ interface Publisher {
 /** Knows the publisher of each message. aedes passes the persistence and the emitter a copy that lacks it. */
 export class Publications {
   readonly #brokerId: string
-  readonly #byCounter = new Map<number | undefined, Publication>()
+  readonly #byCounter = new Map<number | undefined, MqttPublication>()
   readonly #publishers = new WeakMap<Client, Publisher>()
 
   constructor(broker: Broker) {
@@ -46,12 +46,12 @@ export class Publications {
     this.#publishers.set(client, { gate: new PacketGate(client.conn), pendingCount: 0 })
   }
 
-  of({ brokerId, brokerCounter }: PacketId): Publication | undefined {
+  of({ brokerId, brokerCounter }: PacketId): MqttPublication | undefined {
     return brokerId === this.#brokerId ? this.#byCounter.get(brokerCounter) : undefined
   }
 
   /** Does not wait for the listeners of this broker, so a subscriber that has stopped reading delays no PUBACK. */
-  onDelivered({ brokerCounter }: PacketId, publication: Publication): void {
+  onDelivered({ brokerCounter }: PacketId, publication: MqttPublication): void {
     publication.acknowledge?.()
     this.#end(brokerCounter, publication)
   }
@@ -63,7 +63,11 @@ export class Publications {
     else onIdle()
   }
 
-  #begin(counter: number, { qos, messageId }: Partial<MqttPacket>, client: ConnectedClient | undefined): Publication {
+  #begin(
+    counter: number,
+    { qos, messageId }: Partial<MqttPacket>,
+    client: ConnectedClient | undefined,
+  ): MqttPublication {
     const publisher = client && this.#publishers.get(client)
     const acknowledge = qos === 1 ? publisher?.gate.claim(messageId) : undefined
     const publication = { client, messageId, acknowledge }
@@ -72,7 +76,7 @@ export class Publications {
     return publication
   }
 
-  #end(counter: number | undefined, publication: Publication): void {
+  #end(counter: number | undefined, publication: MqttPublication): void {
     if (this.#byCounter.get(counter) !== publication) return
     this.#byCounter.delete(counter)
     const publisher = publication.client && this.#publishers.get(publication.client)

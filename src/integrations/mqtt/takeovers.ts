@@ -48,7 +48,7 @@ export class Takeovers {
     replica.on('change', change => this.#onChange(change)).on('closed', () => this.close())
   }
 
-  /** Resolves when the client's connection at another broker has ended. Returns undefined if there is no need to wait. */
+  /** Resolves when the client's connection at another broker has ended. Undefined if there is no such one. */
   takeOver(clientId: string): Promise<void> | undefined {
     const will = this.#replica.state.wills.get(clientId)
     if (!will?.isHandedOver || will.brokerId === this.#broker.id) return undefined
