@@ -277,3 +277,50 @@ describe('an export that is closed at all members', () => {
     expect(await world.recover('a')).toEqual(['ERR_TUTTI_OVERFLOW'])
   })
 })
+
+describe('with logs, an export whose stream has lost its last messages', () => {
+  async function goneBack(kept: number, names: string, options: JoinOptions = {}): Promise<ExportWorld> {
+    const world = new ExportWorld(1, { servers: names.length, ...options })
+    await world.startAll(names)
+    await world.send('a', 300)
+    await world.recover('a')
+    await world.trim()
+    world.stream.goBack(kept)
+    return world
+  }
+
+  test('writes them again from the history', async () => {
+    const world = await goneBack(5, 'a')
+    await world.send('a', 3)
+    await expectComplete(world, 'a')
+  })
+
+  test('fills a stream that has lost everything', SLOW, async () => {
+    const world = await goneBack(0, 'a')
+    await world.send('a', 3)
+    await expectComplete(world, 'a')
+  })
+
+  test.each([
+    ['all members', 'abc', 'abc'],
+    ['the writer', 'a', ''],
+  ])('writes them again after a power cut of %s too', SLOW, async (_, crashed, restarted) => {
+    const world = await goneBack(5, 'abc')
+    cutPower(world, crashed)
+    await world.startAll(restarted)
+    await world.runUntil(() => world.stored.length === 300)
+    await world.send('b', 3)
+    await expectComplete(world, 'bc')
+  })
+
+  test('reports at every member, once, that the history lacks them', SLOW, async () => {
+    const world = await goneBack(5, 'abc', keeping({ keepBytes: 0 }))
+    await world.send('a', 3)
+    expect(await world.recover('abc')).toEqual(Array(3).fill('ERR_TUTTI_FATE_UNKNOWN'))
+    expect(world.stored.slice(-3)).toEqual(world.sent.slice(-3))
+    await world.leave('a')
+    await world.send('b', 3)
+    expect(await world.recover('bc')).toEqual(['flushed', 'flushed'])
+    expect(world.failures).toEqual(Array(3).fill(expect.stringContaining('has lost messages that it had confirmed')))
+  })
+})

@@ -348,6 +348,33 @@ describe('an export that fails', () => {
     expect(failures).toEqual([expect.stringContaining('oldest ones are dropped')])
   })
 
+  test.each([
+    ['has lost messages', true, 'ERR_TUTTI_FATE_UNKNOWN'],
+    ['removes messages on purpose', false, 'flushed'],
+  ])('goes on behind a stream that %s', async (_, isLastExact, outcome) => {
+    const groups = await membersOf(sim, ['a', 'b'])
+    const exports = openAll(groups)
+    const failures = exports.map(failuresOf)
+    const flushAll = () => sim.until(Promise.allSettled(exports.map(each => each.flush())))
+    for (const text of ['1', '2']) await sim.until(groups[0].send(text, SAFE))
+    await flushAll()
+    stream.isLastExact = isLastExact
+    stream.goBack(1)
+    await sim.until(groups[0].send('3', SAFE))
+    await sim.run(1)
+    expect((await flushAll()).map(({ reason }) => reason?.code ?? 'flushed')).toEqual([outcome, outcome])
+    expect([stream.texts, failures.flat().length]).toEqual([['1', '3'], isLastExact ? 2 : 0])
+  })
+
+  test('expects no entry for a token that the writer has only passed', () => {
+    const [backlog, copy] = [1, 2].map(() => new ExportBacklog(1_000))
+    backlog.store(1n)
+    backlog.pass(2n)
+    backlog.skip(3n)
+    copy.restore(Buffer.concat([...backlog.snapshot(3n)]), true)
+    expect([backlog, copy]).toMatchObject(Array(2).fill({ stored: 3n, written: 1n }))
+  })
+
   test('loses no message in silence if the stream is ahead of the group', async () => {
     const [a] = await membersOf(sim, ['a', 'b'])
     stream.messages.push({ token: 2n ** 60n, from: 'z', data: Buffer.from('of another group') })

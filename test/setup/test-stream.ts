@@ -10,6 +10,9 @@ export class TestStream implements ExportStream {
   /** A stream that is down answers no call until it is up again. */
   isDown = false
   failure: Error | undefined
+  isLastExact = true
+  /** Until the next call of `last`, an append does not find its predecessor. */
+  #hasLost = false
 
   constructor(sim: Simulation, seed = 3) {
     this.#sim = sim
@@ -20,8 +23,15 @@ export class TestStream implements ExportStream {
     return this.messages.map(({ data }) => Buffer.from(data).toString())
   }
 
+  /** Loses all but the first messages, as in a restart from an older snapshot. */
+  goBack(kept: number): void {
+    this.messages.length = kept
+    this.#hasLost = true
+  }
+
   async last(): Promise<bigint> {
     await this.#delay()
+    this.#hasLost = false
     const last = this.#last
     await this.#delay()
     return last
@@ -30,6 +40,7 @@ export class TestStream implements ExportStream {
   async append(messages: readonly Exported[]): Promise<number> {
     await this.#delay()
     if (this.failure !== undefined) throw this.failure
+    if (this.#hasLost) return 0
     const later = messages.filter(({ token }) => token > this.#last)
     this.messages.push(...later)
     await this.#delay()

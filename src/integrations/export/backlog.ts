@@ -26,7 +26,7 @@ export interface Hole {
 }
 
 /** What a group with logs adds to the head of a snapshot. The previous release neither writes nor reads it. */
-type LoggedHead = [holeAfter: bigint, holeUpTo: bigint, lost: bigint, seen: bigint]
+type LoggedHead = [holeAfter: bigint, holeUpTo: bigint, lost: bigint, seen: bigint, written: bigint]
 type Head = [stored: bigint, newest: bigint, ...(LoggedHead | [])]
 
 const NO_HOLE: Hole = { after: 0n, upTo: 0n }
@@ -41,6 +41,8 @@ const max = (a: bigint, b: bigint): bigint => (a > b ? a : b)
 export class ExportBacklog {
   /** Every message up to this token is in the stream. */
   stored = 0n
+  /** Token of the last message that the stream has confirmed. It is below `stored` if the writer has passed a hole. */
+  written = 0n
   /** Token of the last message that was added here or at another member. */
   newest = 0n
   /** With logs: the writer has last skipped messages up to this token. */
@@ -82,6 +84,12 @@ export class ExportBacklog {
 
   /** Records that the stream has every message up to this token, including any that this member has yet to receive. */
   store(token: bigint): void {
+    this.written = max(this.written, token)
+    this.pass(token)
+  }
+
+  /** Like `store`, but the token need not be that of a message in the stream. */
+  pass(token: bigint): void {
     // A member that has written a message which this one lacks may not have had the inherited ones.
     if (token > this.#inheritedUpTo && this.#hasInherited && !this.#messages.peek().some(each => each.token === token))
       this.#loseInherited()
@@ -90,10 +98,10 @@ export class ExportBacklog {
     this.#removeWhile(message => message.token <= token)
   }
 
-  /** Like `store`, but the stream lacks some of these messages for good. */
+  /** Like `pass`, but the stream lacks some of these messages for good. */
   skip(token: bigint): void {
     if (token > this.stored) this.lost = token
-    this.store(token)
+    this.pass(token)
   }
 
   /** This member is now in a group whose other members may never have had the messages so far. */
@@ -115,7 +123,7 @@ export class ExportBacklog {
    */
   snapshot(seen?: bigint): Iterable<Uint8Array> {
     const { after, upTo } = this.#hole
-    const logged: LoggedHead | [] = seen === undefined ? [] : [after, upTo, this.lost, seen]
+    const logged: LoggedHead | [] = seen === undefined ? [] : [after, upTo, this.lost, seen, this.written]
     return parts([this.stored, this.newest, ...logged], this.#messages.peek())
   }
 
@@ -132,11 +140,12 @@ export class ExportBacklog {
     this.#merge(messages, newest)
     this.store(stored)
     if (!isLogged) return
-    const [after, upTo, lost, seen] = logged.length === 0 ? this.#guessHead(newest, messages) : logged
+    const [after, upTo, lost, seen, written] = logged.length === 0 ? this.#guessHead(stored, newest, messages) : logged
     const own = this.#hole
     this.#hole = { after, upTo }
     this.#widenHole({ after: max(own.after, newest), upTo: own.upTo })
     this.lost = max(this.lost, lost)
+    this.written = written
     this.#restoredUpTo = max(newest, seen)
   }
 
@@ -173,11 +182,11 @@ export class ExportBacklog {
   }
 
   /** A snapshot of the previous release does not tell whether it has a hole. It may have one if it is full. */
-  #guessHead(newest: bigint, messages: readonly Exported[]): LoggedHead {
+  #guessHead(stored: bigint, newest: bigint, messages: readonly Exported[]): LoggedHead {
     const sizes = messages.map(sizeOf)
     const room = sizes.reduce((left, size) => left - size, this.#bytesMax)
-    if (messages.length === 0) return [0n, newest, 0n, 0n]
-    return [0n, sizes.some(size => size > room) ? messages[0].token - 1n : 0n, 0n, 0n]
+    if (messages.length === 0) return [0n, newest, 0n, 0n, stored]
+    return [0n, sizes.some(size => size > room) ? messages[0].token - 1n : 0n, 0n, 0n, stored]
   }
 
   get #hasInherited(): boolean {

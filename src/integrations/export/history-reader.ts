@@ -4,11 +4,14 @@ import type { Entry } from '../../services/feed/messages.js'
 import type { ChannelId } from '../../wire/channel-id.js'
 import { type Exported, sizeOf } from './backlog.js'
 
+/** There is no further message up to that token. If `isLost`, there may have been some, which no server has now. */
+export interface Passed {
+  readonly upTo: bigint
+  readonly isLost: boolean
+}
+
 /** What comes next in the history. */
-export type HolePart =
-  | { readonly messages: readonly Exported[] }
-  /** There is no further message up to that token. If `isLost`, there may have been some, which no server has now. */
-  | { readonly upTo: bigint; readonly isLost: boolean }
+export type HolePart = { readonly messages: readonly Exported[] } | Passed
 
 const tokenOf = ({ source, index }: Entry): bigint => BigInt(source.tokenBase + index)
 

@@ -12,8 +12,8 @@ import { FEED, hasFeature } from '../../wire/features.js'
 import { warn } from '../reporter.js'
 import { listenTo } from '../shared-listeners.js'
 import { ExportBacklog, type Exported, type Hole } from './backlog.js'
-import { HistoryReader } from './history-reader.js'
-import type { ExportStream } from './stream.js'
+import { HistoryReader, type HolePart, type Passed } from './history-reader.js'
+import { type ExportStream, StreamLoss } from './stream.js'
 
 const OPTIONS = new Set(['backlogBytesMax'])
 const FLUSH_OPTIONS = new Set(['signal'])
@@ -39,6 +39,12 @@ interface ExportEvents {
    */
   failed: [error: Error]
 }
+
+/**
+ * What the writer tells all members. A token means that the stream has the messages up to that one. `lostAfter` means
+ * that the stream has lost later messages for good. The previous release ignores all but tokens.
+ */
+type Progress = bigint | Passed | { readonly lostAfter: bigint }
 
 /** The maximum number and size of the messages in one append. */
 const BATCH_MESSAGES = 256
@@ -74,12 +80,11 @@ export class Export extends EventEmitter<ExportEvents> {
   readonly #backlog: ExportBacklog
   #group: Group | undefined
   #channel: ChannelId | undefined
-  /**
-   * The backlog as a replicated state. Each change is the token up to which the stream has the messages. It is negated
-   * if the history lacked some of them. The previous release ignores such a change.
-   */
-  #progress: Replica<ExportBacklog, bigint> | undefined
-  /** Open while this member writes the messages of the backlog's hole. */
+  /** The backlog as a replicated state. */
+  #progress: Replica<ExportBacklog, Progress> | undefined
+  /** The messages that the stream has confirmed and then lost, and that this member has yet to write again. */
+  #vanished: Hole | undefined
+  /** Open while this member writes those messages, or the messages of the backlog's hole. */
   #history: HistoryReader | undefined
   #close = (): void => {}
   #unwatch = (): void => {}
@@ -170,21 +175,26 @@ export class Export extends EventEmitter<ExportEvents> {
     if (this.#isLogged) this.#forgetOnExclusion(group)
     const backlog = this.#backlog
     let mayWriterSkip = false
-    this.#progress = await group.replicate<ExportBacklog, bigint>(EXPORT_PREFIX + this.#stream.name, {
+    this.#progress = await group.replicate<ExportBacklog, Progress>(EXPORT_PREFIX + this.#stream.name, {
       [APPROXIMATE]: true,
       initial: () => backlog,
       // A writer of the previous release jumps over the hole, and does not say so.
       beforeChange: (_, view) => {
         mayWriterSkip = this.#isLogged && !hasFeature(view, FEED)
       },
-      apply: (_, stored, { token, from }) => {
+      apply: (_, progress, { token, from }) => {
         this.#followView()
+        if (typeof progress === 'object') {
+          if ('lostAfter' in progress) backlog.written = progress.lostAfter
+          else if (progress.isLost) backlog.skip(progress.upTo)
+          else backlog.pass(progress.upTo)
+          return undefined
+        }
         // Tokens only rise. If the stream is ahead of this very message, its entries did not come from this group.
-        if (stored >= token) return undefined
+        if (progress >= token) return undefined
         const isOwn = from.incarnation === group.self.incarnation
-        if (stored < 0n) backlog.skip(-stored)
-        else if (mayWriterSkip && !isOwn && stored > (backlog.hole?.upTo ?? stored)) backlog.skip(stored)
-        else backlog.store(stored)
+        if (mayWriterSkip && !isOwn && progress > (backlog.hole?.upTo ?? progress)) backlog.skip(progress)
+        else backlog.store(progress)
         return undefined
       },
       [FOLLOWS]: {
@@ -204,6 +214,9 @@ export class Export extends EventEmitter<ExportEvents> {
       this.#forgotten = 0n
       if (this.#isLogged) this.#losePosition()
       void this.#write()
+    })
+    this.#progress.on('change', progress => {
+      if (typeof progress === 'object' && 'lostAfter' in progress) this.#onGap(new StreamLoss(this.#stream.name))
     })
     for (const event of ['change', 'replaced'] as const)
       this.#progress.on(event, () => {
@@ -297,8 +310,11 @@ export class Export extends EventEmitter<ExportEvents> {
   #reportDropped(): void {
     const dropped = this.#isLogged ? this.#backlog.lost : (this.#backlog.hole?.upTo ?? 0n)
     if (dropped <= this.#dropped) return
-    const error = (this.#isLogged ? expired : overflow)(this.#stream.name)
     this.#dropped = dropped
+    this.#onGap((this.#isLogged ? expired : overflow)(this.#stream.name))
+  }
+
+  #onGap(error: TuttiError): void {
     this.#gap = { error, isReported: false }
     this.#onError(error)
   }
@@ -315,13 +331,12 @@ export class Export extends EventEmitter<ExportEvents> {
 
   /** Returns whether there may be more messages. */
   async #writeSome(): Promise<boolean> {
-    if (!this.#isPositioned) {
-      this.#isPositioned = true
-      await this.#store(await this.#watch(this.#stream.last()))
-    }
+    if (!this.#isPositioned) await this.#findPosition()
+    if (!this.#isPositioned) return true
+    if (this.#vanished !== undefined) return this.#writeAgain(this.#vanished)
     const hole = this.#isLogged ? this.#backlog.hole : undefined
     const messages = this.#backlog.first(BATCH_MESSAGES, BATCH_BYTES, hole?.after)
-    if (messages.length === 0 && hole === undefined) return !this.#isPositioned
+    if (messages.length === 0 && hole === undefined) return false
     await this.#group!.internals.durability?.confirm()
     if (!this.#isPositioned || this.#isClosed) return true
     if (messages.length === 0) return this.#writeFromHistory(hole!)
@@ -330,19 +345,54 @@ export class Export extends EventEmitter<ExportEvents> {
     return true
   }
 
-  /** Returns whether there may be more messages. The end of the hole is durable. */
-  async #writeFromHistory({ after, upTo }: Hole): Promise<boolean> {
-    this.#history ??= new HistoryReader(this.#group!, this.#channel!, after)
-    const next = await this.#history.read(upTo, BATCH_MESSAGES, BATCH_BYTES)
+  /** Asks the stream for its last message, and finds out whether it has lost later ones. */
+  async #findPosition(): Promise<void> {
+    this.#isPositioned = true
+    this.#vanished = undefined
+    const { written } = this.#backlog
+    const last = await this.#watch(this.#stream.last())
+    await this.#store(last)
+    if (!this.#stream.isLastExact || last >= this.#backlog.written) return
+    // The answer may be older than an append of another member.
+    if (this.#backlog.written !== written) this.#losePosition()
+    else if (this.#isLogged) this.#vanished = { after: last, upTo: written }
+    else await this.#progress!.send({ lostAfter: last })
+  }
+
+  /** Writes messages that the stream has lost, from the history. Returns whether there may be more messages. */
+  async #writeAgain({ after, upTo }: Hole): Promise<boolean> {
+    const next = await this.#readHistory({ after, upTo })
     if (!this.#isPositioned) return true
     if (next === undefined) return false
     if ('messages' in next) await this.#append(next.messages)
-    else await this.#progress!.send(next.isLost ? -next.upTo : next.upTo)
+    else if (next.isLost) await this.#progress!.send({ lostAfter: after })
+    const done = 'messages' in next ? next.messages.at(-1)!.token : next.upTo
+    this.#vanished = done < upTo ? { after: done, upTo } : undefined
+    if (this.#vanished === undefined) this.#closeHistory()
+    return true
+  }
+
+  #readHistory({ after, upTo }: Hole): Promise<HolePart | undefined> {
+    this.#history ??= new HistoryReader(this.#group!, this.#channel!, after)
+    return this.#history.read(upTo, BATCH_MESSAGES, BATCH_BYTES)
+  }
+
+  /** Returns whether there may be more messages. The end of the hole is durable. */
+  async #writeFromHistory(hole: Hole): Promise<boolean> {
+    const next = await this.#readHistory(hole)
+    if (!this.#isPositioned) return true
+    if (next === undefined) return false
+    if ('messages' in next) await this.#append(next.messages)
+    else await this.#progress!.send(next)
     return true
   }
 
   async #append(messages: readonly Exported[]): Promise<void> {
-    const appended = await this.#watch(this.#stream.append(messages))
+    const appended = await this.#watch(this.#stream.append(messages)).catch(async error => {
+      if (!(error instanceof StreamLoss)) throw error
+      await this.#progress!.send({ lostAfter: 0n })
+      return 0
+    })
     if (!Number.isInteger(appended) || appended < 0 || appended > messages.length)
       throw new TuttiError('ERR_TUTTI_OPTION', `append must return the number of appended messages, not ${appended}`)
     if (appended === 0 && ++this.#refusals >= REFUSALS_MAX)

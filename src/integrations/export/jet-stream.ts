@@ -5,7 +5,12 @@ import type { ExportStream } from './stream.js'
 /**
  * The condition of a publish. The server refuses the message if the subject or the stream ends with a different one.
  */
-type Expected = { lastSubjectSequence: number } | { lastMsgID: string }
+type Expected = { lastSubjectSequence: number } | { lastMsgID: string; lastSequence: number }
+
+interface StreamInfo {
+  config: { subjects?: string[]; num_replicas?: number }
+  state?: { messages: number; first_seq: number; last_seq: number }
+}
 
 /**
  * The part of a JetStream client that the export uses: `jetstream(connection)` of `@nats-io/jetstream`, or
@@ -16,7 +21,7 @@ export interface JetStreamClient {
   jetstreamManager(): Promise<{
     streams: {
       find(subject: string): Promise<string>
-      info?(stream: string): Promise<{ config: { subjects?: string[] } }>
+      info?(stream: string): Promise<StreamInfo>
       getMessage(
         stream: string,
         query: { last_by_subj: string },
@@ -46,6 +51,8 @@ export function jetStream(client: JetStreamClient, subject: string): ExportStrea
     throw new TuttiError('ERR_TUTTI_OPTION', 'jetStream needs a subject without spaces and wildcards')
   /** The server deduplicates IDs across the whole stream, and an export to another subject may use the same tokens. */
   let isShared = true
+  let isReplicated = true
+  let isLastExact = false
   const idOf = ({ token }: Exported): string => (isShared ? `${token}@${subject}` : String(token))
   /** Sequence number of the last message of the subject. */
   let last = 0
@@ -57,24 +64,41 @@ export function jetStream(client: JetStreamClient, subject: string): ExportStrea
     if (ack === undefined || ack.seq > 0) return ack?.seq
     throw new Error(`JetStream has not confirmed a message of ${subject}: ${JSON.stringify(ack)}`)
   }
+  /** Waits for the acknowledgement of each message before it publishes the next one. */
+  const appendEach = async (messages: readonly Exported[]): Promise<number> => {
+    for (const [i, message] of messages.entries()) {
+      const sequence = await publish(message, { lastSubjectSequence: last })
+      if (sequence === undefined) return i
+      last = sequence
+    }
+    return messages.length
+  }
   return {
     name: `jetstream ${subject}`,
+    get isLastExact() {
+      return isLastExact
+    },
     async last() {
       const { streams } = await client.jetstreamManager()
       const name = await streams.find(subject)
-      isShared = (await streams.info?.(name))?.config.subjects?.join(' ') !== subject
       const message = await streams.getMessage(name, { last_by_subj: subject }).catch(unless(NO_MESSAGE))
+      const info = await streams.info?.(name)
+      isShared = info?.config.subjects?.join(' ') !== subject
+      isReplicated = info?.config.num_replicas !== 1
       last = message?.seq ?? 0
+      isLastExact = hasAllAfter(last, info?.state)
       return message ? tokenOf(message.header.get('Nats-Msg-Id'), subject) : 0n
     },
-    async append([first, ...others]) {
-      const sequence = await publish(first, { lastSubjectSequence: last })
-      if (sequence === undefined) return 0
-      last = sequence
-      // The remaining messages are pipelined. They name their predecessor by ID, because messages of other subjects
-      // make the sequence numbers unpredictable.
+    async append(messages) {
+      // From NATS 2.10.14 on, a replicated stream keeps the ID of a message that it refuses for `lastMsgID`. It then
+      // takes the repetition for a duplicate, for two minutes. Any message of another subject would cause that.
+      if (isShared && isReplicated) return appendEach(messages)
+      const [first, ...others] = messages
+      if ((await appendEach([first])) === 0) return 0
+      // The remaining messages are pipelined. Only the ID proves that a message follows its predecessor. But a current
+      // server checks the sequence number first, and keeps no ID if that is wrong.
       const idBefore = (i: number) => idOf(others[i - 1] ?? first)
-      const rest = others.map((message, i) => publish(message, { lastMsgID: idBefore(i) }))
+      const rest = others.map((message, i) => publish(message, { lastMsgID: idBefore(i), lastSequence: last + i }))
       let appended = 1
       for (const sequence of await Promise.all(rest)) {
         if (sequence === undefined) break
@@ -84,6 +108,13 @@ export function jetStream(client: JetStreamClient, subject: string): ExportStrea
       return appended
     },
   }
+}
+
+/** Whether the stream has removed no message after this sequence number, as a work queue, a limit or a purge does. */
+function hasAllAfter(sequence: number, state: StreamInfo['state']): boolean {
+  if (state === undefined) return false
+  const { messages, first_seq: first, last_seq: last } = state
+  return last === sequence || (first <= sequence + 1 && messages === last - first + 1)
 }
 
 function tokenOf(id: string, subject: string): bigint {

@@ -23,7 +23,7 @@ export const sendMutants = [
   exported('skips a message in silence', 'integrations/export/index', 'return this.#onSkipped(from)', 'return'),
   exported('begins after the unread messages', 'runtime/event-queue', 'feed([tap], this.#held, this.#head)', ''),
   behind('skips the hole', 'integrations/export/index', 'this.#isLogged ? this.#backlog.hole : undefined', 'undefined'),
-  behind('leaves the hole out of a snapshot', BACKLOG, '[after, upTo, this.lost, seen]', '[0n, 0n, this.lost, seen]'),
+  behind('leaves the hole out of a snapshot', BACKLOG, '[after, upTo, this.lost,', '[0n, 0n, this.lost,'),
   behind('misses what was trimmed while it was closed', BACKLOG, 'upTo: trimmed', 'upTo: 0n'),
   behind(
     'skips expired messages in silence',
@@ -31,6 +31,8 @@ export const sendMutants = [
     'Skipped = true',
     'Skipped = false',
   ),
+  behind('continues behind lost entries', 'integrations/export/index', '!this.#stream.isLastExact ||', 'true ||'),
+  exported('takes a skipped token for an entry', BACKLOG, 'token\n    this.pass(token)', 'token\n    this.store(token)'),
   upgraded('trusts a full backlog of the previous release', BACKLOG, 'size => size > room', '() => false'),
   upgraded('trusts a writer of the previous release', 'integrations/export/index', '(mayWriterSkip &&', '(false &&'),
 ]
