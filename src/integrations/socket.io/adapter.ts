@@ -51,9 +51,9 @@ const optionsOf = ({ rooms, except, flags }: Target): BroadcastOptions => ({
 export class TuttiAdapter extends Adapter implements NamespaceAdapter {
   readonly name: string
   readonly #nsp: SocketNamespace
-  readonly #cluster: ServerCluster
+  #cluster: ServerCluster
   /** Undefined if clients cannot recover their connections. */
-  readonly #sessions: Sessions | undefined
+  #sessions: Sessions | undefined
   readonly #outbox: SocketOutbox
   #isClosed = false
 
@@ -62,18 +62,25 @@ export class TuttiAdapter extends Adapter implements NamespaceAdapter {
     this.name = nsp.name
     this.#nsp = nsp
     this.#cluster = cluster
-    this.#outbox = new SocketOutbox(nsp, cluster.report)
-    const { connectionStateRecovery } = nsp.server.opts
-    if (connectionStateRecovery) this.#sessions = new Sessions(nsp, cluster, connectionStateRecovery)
-    cluster.add(this)
+    this.#outbox = new SocketOutbox(nsp, error => this.#cluster.report(error))
+    this.enter(cluster)
     // A client that connected before the server has joined would miss packets.
     nsp.use(({ conn }, next) =>
-      cluster.ready.then(() => {
+      this.#cluster.ready.then(() => {
         // After a close, the client keeps its session and reconnects. After an error, it would not.
         if (this.#isClosed) conn.close()
         next()
       }, next),
     )
+  }
+
+  /** Serves the namespace in this cluster. A server that listens again after a close has a new one. */
+  enter(cluster: ServerCluster): void {
+    this.#cluster = cluster
+    this.#isClosed = false
+    const { connectionStateRecovery } = this.#nsp.server.opts
+    if (connectionStateRecovery) this.#sessions = new Sessions(this.#nsp, cluster, connectionStateRecovery)
+    cluster.add(this)
   }
 
   /** Number of malformed messages from other members that this server has dropped. */

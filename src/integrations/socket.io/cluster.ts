@@ -16,6 +16,7 @@ import type { CommandHistory } from '../../services/machines/socket.io/history.j
 import { historyMachine } from '../../services/machines/socket.io/machine.js'
 import { watchOutages } from '../outages.js'
 import { warnOfFailure } from '../reporter.js'
+import { listenTo } from '../shared-listeners.js'
 import { watchForStall } from '../stall.js'
 import { CommandQueue, type EncodedCommand } from './command-queue.js'
 import { FifoRoute } from './fifo-route.js'
@@ -80,7 +81,9 @@ export class ServerCluster {
   #ready: Promise<void>
   #isReady = false
   #unwatchOutages: (() => void) | undefined
+  #unwatchLeaving: (() => void) | undefined
   #hasLeft = false
+  readonly #closed = Promise.withResolvers<{ readonly left: Promise<void> }>()
   /** The command of the last change, or undefined if there is nothing to deliver. */
   #received: Received | undefined
   /** The history of this server, to compare it with one from the others. */
@@ -121,6 +124,11 @@ export class ServerCluster {
     return this.#isAlone ? Promise.resolve() : this.#ready
   }
 
+  /** Resolves when the last namespace has been removed. Without a quorum, this server has not `left` the cluster yet. */
+  get closed(): Promise<{ readonly left: Promise<void> }> {
+    return this.#closed.promise
+  }
+
   /** Undefined until this server has joined the group. */
   get history(): CommandHistory | undefined {
     return this.#history
@@ -159,7 +167,7 @@ export class ServerCluster {
       if (this.#fifo !== undefined) await this.#fifo.close()
       await new Promise<void>(resolve => this.#queue.add(encodeCommand({ type: 'close', nsp: '' }), false, resolve))
       this.#unwatchOutages?.()
-      this.#group?.off('left', this.#isolate)
+      this.#unwatchLeaving?.()
       replica.close()
       this.#channel?.close()
       this.#hasLeft = true
@@ -167,6 +175,7 @@ export class ServerCluster {
     }
     const left = this.#opened.then(leave, () => {})
     await Promise.race([left, stalled.promise]).finally(() => clearInterval(watch))
+    this.#closed.resolve({ left })
   }
 
   /**
@@ -252,7 +261,7 @@ export class ServerCluster {
     refuseForeignGroup(group)
     this.#group = group
     if (this.#options.whenBlocked === 'local') this.#unwatchOutages = watchOutages(group, this.#isolate)
-    group.on('left', this.#isolate)
+    this.#unwatchLeaving = listenTo(group, 'left', this.#isolate)
     const channel = group.channel(`socket.io ${name}`)
     channel.on('told', ({ from, data }) => {
       const answer = decodeAnswer(data)

@@ -4,6 +4,7 @@ import { refuseForeignGroup } from '../../base/foreign-group.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import { TuttiAdapter } from './adapter.js'
 import { ServerCluster } from './cluster.js'
+import { onceListening } from './listening.js'
 import type { Recovery, SocketNamespace } from './sessions.js'
 
 /** Options of `createAdapter`. */
@@ -54,31 +55,40 @@ export function createAdapter(group: Group | Promise<Group>, options: AdapterOpt
   const joining = Promise.resolve(group)
   // The cluster reports the error.
   joining.catch(() => {})
-  let server: object | undefined
-  let cluster: ServerCluster | undefined
+  const clusters = new WeakMap<object, ServerCluster>()
+
+  function openCluster(server: SocketNamespace['server'], joined: Promise<Group>): ServerCluster {
+    const { connectionStateRecovery: recovery } = server.opts
+    const cluster = new ServerCluster(joined, {
+      name,
+      order,
+      whenBlocked,
+      isSafe: recovery !== undefined,
+      keepMs: recovery ? recovery.maxDisconnectionDuration + UNNOTICED_MS : ABSENCE_MS,
+      heartbeatMs: recovery ? heartbeatMsOf(recovery) : undefined,
+    })
+    clusters.set(server, cluster)
+    void cluster.closed.then(({ left }) => onceListening(server, () => reopen(server, left)))
+    return cluster
+  }
+
+  /** A member can have a cluster open only once, so the new one waits until the server has `left` the old one. */
+  function reopen(server: SocketNamespace['server'], left: Promise<void>): void {
+    const joined = left.then(() => joining)
+    const cluster = openCluster(server, joined)
+    for (const { adapter } of server._nsps.values()) if (adapter instanceof TuttiAdapter) adapter.enter(cluster)
+  }
+
   // Socket.IO calls the result with `new`, so it must not be an arrow function.
   function adapterOf(nsp: object): Adapter {
     const namespace = nsp as SocketNamespace
-    const { connectionStateRecovery: recovery } = namespace.server.opts
-    if (recovery && order === 'fifo')
+    const { server } = namespace
+    if (server.opts.connectionStateRecovery && order === 'fifo')
       throw new TuttiError(
         'ERR_TUTTI_OPTION',
         "connectionStateRecovery needs all broadcasts in one order. Remove either that option or order: 'fifo'",
       )
-    const keepMs = recovery ? recovery.maxDisconnectionDuration + UNNOTICED_MS : ABSENCE_MS
-    if (cluster === undefined || server !== namespace.server) {
-      server = namespace.server
-      const heartbeatMs = recovery ? heartbeatMsOf(recovery) : undefined
-      cluster = new ServerCluster(joining, {
-        name,
-        order,
-        whenBlocked,
-        isSafe: recovery !== undefined,
-        keepMs,
-        heartbeatMs,
-      })
-    }
-    return new TuttiAdapter(namespace, cluster)
+    return new TuttiAdapter(namespace, clusters.get(server) ?? openCluster(server, joining))
   }
   return adapterOf
 }

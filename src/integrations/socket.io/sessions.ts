@@ -4,6 +4,7 @@ import type { HistoryEntry } from '../../services/machines/socket.io/entry.js'
 import { copyValue, shareable } from '../../services/machines/socket.io/values.js'
 import type { ServerCluster } from './cluster.js'
 import type { Corkable } from './cork.js'
+import type { Listening } from './listening.js'
 
 /** A packet of Socket.IO. */
 export interface SocketIoPacket {
@@ -39,7 +40,8 @@ export interface Recovery {
 export interface SocketNamespace {
   readonly name: string
   readonly sockets: ReadonlyMap<string, Socket>
-  readonly server: {
+  readonly server: Listening & {
+    readonly _nsps: ReadonlyMap<string, { readonly adapter: unknown }>
     readonly encoder: { encode(packet: SocketIoPacket): unknown[] }
     readonly opts: { readonly connectionStateRecovery?: Recovery | undefined }
   }
