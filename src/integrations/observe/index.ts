@@ -3,6 +3,7 @@ import { checkSignal } from '../../base/async.js'
 import { refuseForeignGroup } from '../../base/foreign-group.js'
 import { healthText } from '../../base/health.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
+import { listenTo } from '../shared-listeners.js'
 import { LivePage } from './live-page.js'
 import { metricsText } from './metrics.js'
 import { type Listener, listener, type Responses, respond, respondJson, respondText } from './responses.js'
@@ -34,7 +35,7 @@ export function observe(group: Group | Promise<Group>): Listener {
     refuseForeignGroup(member)
     const page = new LivePage(member)
     responses = { ...page.responses, ...responsesOf(member) }
-    member.once('left', () => {
+    listenTo(member, 'left', () => {
       page.close()
       responses = unavailable('this member has left the group')
     })

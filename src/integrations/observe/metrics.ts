@@ -1,6 +1,7 @@
 import type { DiskFault, Group, MemberReport, RequestStats, Sending, SendLimit, Stats, UnreadStats } from 'tutti'
 import { refuseForeignGroup } from '../../base/foreign-group.js'
 import { warnOfFailure } from '../reporter.js'
+import { listenTo } from '../shared-listeners.js'
 
 /** What one scrape reads from a member. Both parts can be costly, because they list every reader that is behind. */
 interface Sample {
@@ -332,39 +333,56 @@ export function metricsText(group: Group): string {
   }).join('')
 }
 
+/** The members that report to one registry or meter, each with the labels that set it apart from others of its group. */
+type Reporters = Map<Group, Value['labels']>
+
+function addReporter(reporters: Reporters, member: Group): void {
+  if (reporters.has(member)) return
+  const taken: unknown[] = [...reporters].flatMap(([{ name }, { self }]) => (name === member.name ? [self] : []))
+  // Separate groups can have the same name, and members with the same name.
+  const self = taken.includes(member.self.name) ? member.self.incarnation : member.self.name
+  reporters.set(member, taken.includes(undefined) ? { self } : {})
+  listenTo(member, 'left', () => reporters.delete(member))
+}
+
+const readFrom = ({ read }: Metric, member: Group, labels: Value['labels']): Value[] =>
+  read(sharedSampleOf(member)).map(value => ({ ...value, labels: { ...value.labels, ...labels } }))
+
 /** A registry of `prom-client`. */
 export interface PrometheusRegistry {
   registerMetric(metric: never): void
+  getSingleMetric(name: string): unknown
 }
 
-/** The groups that report to each registry. */
-const registered = new WeakMap<PrometheusRegistry, Set<Group>>()
+const ofRegistry = new WeakMap<PrometheusRegistry, Reporters>()
 
 /**
  * Adds the metrics of a group to a registry of `prom-client`, until this member leaves. Several groups can share a
  * registry.
  */
 export function registerPrometheus(registry: PrometheusRegistry, group: Group | Promise<Group>): void {
-  const groups = registered.get(registry) ?? new Set()
-  if (!registered.has(registry)) {
-    registered.set(registry, groups)
-    for (const { name, help, type, aggregator = 'sum', read } of METRICS) {
-      const metric = {
-        name,
-        help,
-        type,
-        aggregator,
-        // Spread `metric` on each call, because the registry renames it when it uses the OpenMetrics format.
-        get: async () => ({ ...metric, values: [...groups].map(sharedSampleOf).flatMap(read) }),
-        reset: () => {},
-      }
-      registry.registerMetric(metric as never)
+  // `registry.clear()` removes the metrics.
+  if (!METRICS.some(({ name }) => registry.getSingleMetric(name))) ofRegistry.delete(registry)
+  const reporters = ofRegistry.getOrInsertComputed(registry, () => addToRegistry(registry))
+  whenJoined(group, member => addReporter(reporters, member))
+}
+
+function addToRegistry(registry: PrometheusRegistry): Reporters {
+  const reporters: Reporters = new Map()
+  for (const each of METRICS) {
+    const { name, help, type, aggregator = 'sum' } = each
+    const metric = {
+      name,
+      help,
+      type,
+      aggregator,
+      // Spread `metric` on each call, because the registry renames it when it uses the OpenMetrics format.
+      get: async () => ({ ...metric, values: [...reporters].flatMap(reporter => readFrom(each, ...reporter)) }),
+      reset: () => {},
     }
+    registry.registerMetric(metric as never)
   }
-  whenJoined(group, member => {
-    groups.add(member)
-    member.once('left', () => groups.delete(member))
-  })
+  return reporters
 }
 
 /** A meter of `@opentelemetry/api`. */
@@ -375,30 +393,38 @@ export interface OpenTelemetryMeter {
 
 interface Instrument {
   addCallback(callback: Observe): void
-  removeCallback(callback: Observe): void
 }
 
 type Observe = (result: { observe(value: number, attributes: Record<string, string>): void }) => void
 
+const ofMeter = new WeakMap<OpenTelemetryMeter, Reporters>()
+
 /** Adds the metrics of a group to a meter of `@opentelemetry/api`, until this member leaves. */
 export function registerOpenTelemetry(meter: OpenTelemetryMeter, group: Group | Promise<Group>): void {
-  whenJoined(group, member => {
-    const removals = METRICS.flatMap(withoutHistogram).map(({ name, help: description, type, read }) => {
-      // Exporters for Prometheus add `_total` themselves.
-      const instrument =
-        type === 'counter'
-          ? meter.createObservableCounter(name.replace(/_total$/, ''), { description })
-          : meter.createObservableGauge(name, { description })
-      const observe: Observe = result => {
-        for (const { value, labels } of read(sharedSampleOf(member))) result.observe(value, labels)
-      }
-      instrument.addCallback(observe)
-      return () => instrument.removeCallback(observe)
+  whenJoined(group, member => addReporter(ofMeter.getOrInsertComputed(meter, addToMeter), member))
+}
+
+function addToMeter(meter: OpenTelemetryMeter): Reporters {
+  const reporters: Reporters = new Map()
+  for (const metric of METRICS.flatMap(withoutHistogram)) {
+    const { name, help: description, type } = metric
+    // Exporters for Prometheus add `_total` themselves.
+    const instrument =
+      type === 'counter'
+        ? meter.createObservableCounter(name.replace(/_total$/, ''), { description })
+        : meter.createObservableGauge(name, { description })
+    let observed: (readonly [Group, readonly Value[]])[] = []
+    instrument.addCallback(result => {
+      // The SDK repeats the last value of a series that ends, so a member that has left would keep its quorum.
+      const ended =
+        type === 'gauge' ? observed.flatMap(([member, values]) => (reporters.has(member) ? [] : values)) : []
+      for (const { labels } of ended) result.observe(0, labels)
+      // A successor with the same labels overwrites those zeros.
+      observed = Array.from(reporters, ([member, labels]) => [member, readFrom(metric, member, labels)] as const)
+      for (const [, values] of observed) for (const { value, labels } of values) result.observe(value, labels)
     })
-    member.once('left', () => {
-      for (const remove of removals) remove()
-    })
-  })
+  }
+  return reporters
 }
 
 /** OpenTelemetry has no observable histogram, so each series of one becomes a counter. */

@@ -6,7 +6,7 @@ import {
 } from '@opentelemetry/sdk-metrics'
 import { AggregatorRegistry, Registry } from 'prom-client'
 import type { Group } from 'tutti'
-import { registerOpenTelemetry, registerPrometheus } from 'tutti/observe'
+import { observe, registerOpenTelemetry, registerPrometheus } from 'tutti/observe'
 import { beforeEach, expect, test, vi } from 'vitest'
 import { METRICS, metricsText, sampleOf } from '../../../src/integrations/observe/metrics.js'
 import { Feed, lanOf, SlowReader } from '../../setup/traffic.js'
@@ -101,6 +101,72 @@ test('groups share a registry, and a member that leaves is no longer in it', asy
   expect(await groups()).toEqual(['orders', 'stock'])
   await sim.until(group.leave())
   expect(await groups()).toEqual(['stock'])
+})
+
+test('a registry that was cleared gets the metrics again, and any other gets them once', async () => {
+  const registry = new Registry<typeof Registry.OPENMETRICS_CONTENT_TYPE>()
+  registry.setContentType(Registry.OPENMETRICS_CONTENT_TYPE)
+  registerPrometheus(registry, group)
+  const text = await registry.metrics()
+  registerPrometheus(registry, group)
+  expect(await registry.metrics()).toBe(text)
+  registry.clear()
+  registerPrometheus(registry, group)
+  expect(await registry.metrics()).toBe(text)
+})
+
+/** A meter, and a function that returns the values of one of its metrics by their labels. */
+function newMeter() {
+  const exporter = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE)
+  const reader = new PeriodicExportingMetricReader({ exporter, exportIntervalMillis: 1e9 })
+  const meter = new MeterProvider({ readers: [reader] }).getMeter('tutti')
+  const scrape = async (name: string) => {
+    const { metrics } = (await reader.collect()).resourceMetrics.scopeMetrics[0]
+    const { dataPoints } = metrics.find(({ descriptor }) => descriptor.name === name)!
+    return Object.fromEntries(dataPoints.map(({ attributes, value }) => [Object.values(attributes).join(), value]))
+  }
+  return { meter, scrape }
+}
+
+test('two members of one group have separate series', async () => {
+  const [registry, { meter, scrape }] = [new Registry(), newMeter()]
+  for (const member of [group, await sim.join(group.name, { name: 'c', packetBytes: 512 })]) {
+    registerPrometheus(registry, member)
+    registerOpenTelemetry(meter, member)
+  }
+  expect((await registry.metrics()).match(/^tutti_is_leader.*/gm)).toEqual([
+    'tutti_is_leader{group="orders"} 1',
+    'tutti_is_leader{group="orders",self="c"} 0',
+  ])
+  expect(await scrape('tutti_is_leader')).toEqual({ orders: 1, 'orders,c': 0 })
+})
+
+test('OpenTelemetry has no quorum for a member that has left, and keeps its counters', async () => {
+  const { meter, scrape } = newMeter()
+  registerOpenTelemetry(meter, group)
+  expect(await scrape('tutti_has_quorum')).toEqual({ orders: 1 })
+  await sim.until(group.leave())
+  for (const name of ['tutti_has_quorum', 'tutti_has_view', 'tutti_is_leader'])
+    expect(await scrape(name)).toEqual({ orders: 0 })
+  expect(await scrape('tutti_messages_delivered')).toEqual({ orders: 40 })
+})
+
+test('OpenTelemetry has the values of a successor at once', async () => {
+  const { meter, scrape } = newMeter()
+  registerOpenTelemetry(meter, group)
+  await scrape('tutti_has_view')
+  await sim.until(group.leave())
+  registerOpenTelemetry(meter, await sim.join(group.name, { name: 'c', packetBytes: 512 }))
+  expect(await scrape('tutti_has_view')).toEqual({ orders: 1 })
+})
+
+test('eleven registries, meters and pages are no leak', () => {
+  for (let i = 0; i < 11; i++) {
+    registerPrometheus(new Registry(), group)
+    registerOpenTelemetry(newMeter().meter, group)
+    observe(group)
+  }
+  expect(group.listenerCount('left')).toBeLessThan(10)
 })
 
 test('a registry for OpenMetrics gets the names of that format', async () => {
