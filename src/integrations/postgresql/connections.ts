@@ -70,4 +70,6 @@ export class Connections {
   }
 }
 
+export const INSUFFICIENT_PRIVILEGE = '42501'
+
 export const codeOf = (error: unknown): unknown => (error as { code?: unknown } | undefined)?.code

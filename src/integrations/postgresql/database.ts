@@ -2,9 +2,10 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import pg, { type ClientBase, type PoolClient } from 'pg'
+import { TuttiError } from 'tutti'
 import { HeuristicError, type Participant, type Transaction } from 'tutti/transactions'
 import { abortable } from '../../base/async.js'
-import { type Connections, codeOf } from './connections.js'
+import { type Connections, codeOf, INSUFFICIENT_PRIVILEGE } from './connections.js'
 import { gidOf, lockOf } from './identifiers.js'
 import { PartClient } from './part-client.js'
 import { Pruner } from './pruner.js'
@@ -105,7 +106,7 @@ export class Database<Part> implements PostgresParticipant<Part> {
 
   async commit(tx: Transaction): Promise<void> {
     const gid = gidOf(tx)
-    const wasPrepared = await this.#connections.run(`COMMIT PREPARED ${pg.escapeLiteral(gid)}`, [UNDEFINED_OBJECT])
+    const wasPrepared = await this.#finish('COMMIT', gid, [UNDEFINED_OBJECT])
     const hasMarker = this.#marked?.has(tx.id) ?? true
     if (!wasPrepared && hasMarker && !(await this.#hasCommitted(gid)))
       throw new HeuristicError('PostgreSQL has lost the prepared part, in a failover or by a ROLLBACK PREPARED')
@@ -173,7 +174,7 @@ export class Database<Part> implements PostgresParticipant<Part> {
     const [literal, lock] = [pg.escapeLiteral(gid), lockOf(gid)]
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       // If the transaction is busy, its advisory lock is held too, so the loop tries again.
-      const wasPrepared = await this.#connections.run(`ROLLBACK PREPARED ${literal}`, [UNDEFINED_OBJECT, BUSY])
+      const wasPrepared = await this.#finish('ROLLBACK', gid, [UNDEFINED_OBJECT, BUSY])
       const tombstones = await this.#connections.transaction(
         `INSERT INTO ${aborted} (gid) SELECT ${literal} WHERE pg_try_advisory_xact_lock(${lock})
          ON CONFLICT (gid) DO UPDATE SET at = now() RETURNING gid`,
@@ -184,15 +185,39 @@ export class Database<Part> implements PostgresParticipant<Part> {
           'PostgreSQL has committed the part, by a COMMIT PREPARED or in an earlier use of this id',
         )
       }
-      // The session of a dead host would keep its locks until TCP gives up.
-      await this.#connections.run(
-        `SELECT pg_terminate_backend(pid) FROM pg_locks
-         WHERE locktype = 'advisory' AND objsubid = 1 AND (classid::bigint << 32 | objid::bigint) = ${lock}
-           AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`,
-      )
+      await this.#endSession(gid)
       await sleep(RETRY_MS)
     }
     throw new Error(`a PostgreSQL session still runs ${gid}`)
+  }
+
+  /** Commits or rolls back a prepared part. Resolves with false after one of the expected errors. */
+  async #finish(verb: 'COMMIT' | 'ROLLBACK', gid: string, expected: readonly string[]): Promise<boolean> {
+    const statement = `${verb} PREPARED ${pg.escapeLiteral(gid)}`
+    try {
+      return (await this.#connections.run(statement, expected)) !== undefined
+    } catch (error) {
+      if (codeOf(error) !== INSUFFICIENT_PRIVILEGE) throw error
+      const [part] = await this.#connections.transaction<{ role: string }>(
+        `SELECT quote_ident(owner) AS role FROM pg_prepared_xacts WHERE gid = ${pg.escapeLiteral(gid)}`,
+      )
+      throw part === undefined ? error : ofAnotherRole(part.role, statement, error)
+    }
+  }
+
+  /** Ends the session that runs a part. The session of a dead host would keep its locks until TCP gives up. */
+  async #endSession(gid: string): Promise<void> {
+    const holders = `SELECT pid FROM pg_locks
+      WHERE locktype = 'advisory' AND objsubid = 1 AND (classid::bigint << 32 | objid::bigint) = ${lockOf(gid)}
+        AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`
+    const terminate = `SELECT pg_terminate_backend(pid) FROM (${holders}) AS holders`
+    // A session belongs to its login role. A role that the login role has taken needs a privilege to end the session.
+    for (const text of [`SET LOCAL ROLE NONE; ${terminate}`, terminate])
+      if (await this.#connections.run(text, [INSUFFICIENT_PRIVILEGE])) return
+    const [session] = await this.#connections.transaction<Session>(
+      `SELECT pid, quote_ident(usename) AS role FROM pg_stat_activity WHERE pid IN (${holders})`,
+    )
+    if (session !== undefined) throw cannotEnd(session)
   }
 
   async #hasCommitted(gid: string): Promise<boolean> {
@@ -202,3 +227,23 @@ export class Database<Part> implements PostgresParticipant<Part> {
     )
   }
 }
+
+const ofAnotherRole = (role: string, statement: string, cause: unknown): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_OPTION',
+    `the PostgreSQL role ${role} has prepared this part, and only that role or a superuser may finish it. ` +
+      `Let the participant connect as ${role} again, or run ${statement} as a superuser`,
+    { cause },
+  )
+
+interface Session {
+  readonly pid: number
+  readonly role: string
+}
+
+const cannotEnd = ({ pid, role }: Session): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_OPTION',
+    `a PostgreSQL session of the role ${role} still runs this part, and the participant's role may not end it. ` +
+      `Grant pg_signal_backend to the participant's role, or run SELECT pg_terminate_backend(${pid}) as a superuser`,
+  )

@@ -1,10 +1,9 @@
 import pg from 'pg'
 import { TuttiError } from 'tutti'
-import { type Connections, codeOf } from './connections.js'
+import { type Connections, codeOf, INSUFFICIENT_PRIVILEGE } from './connections.js'
 import { lockOf } from './identifiers.js'
 
 const COLUMNS = '(gid text PRIMARY KEY, at timestamptz NOT NULL DEFAULT now())'
-const INSUFFICIENT_PRIVILEGE = '42501'
 /** The search path has no schema that the role may use. */
 const INVALID_SCHEMA_NAME = '3F000'
 

@@ -207,6 +207,63 @@ describe.runIf(hasPostgres)('with a PostgreSQL server', { tags: 'slow' }, () => 
     ])
   })
 
+  describe('with login roles in a group role', () => {
+    const as = (role: string, work = deposit) => open(work, { connectionString: server.url('east', role) })
+
+    beforeAll(async () => {
+      const database = postgres(server.url('east'), deposit)
+      await Promise.resolve(database.recover(scope)).finally(() => database.close())
+      await server.query(
+        'east',
+        `CREATE ROLE bank; GRANT ALL ON accounts, tutti_aborted, tutti_committed TO bank;
+         CREATE ROLE blue LOGIN IN ROLE bank; CREATE ROLE green LOGIN IN ROLE bank;
+         CREATE ROLE red LOGIN IN ROLE bank; ALTER ROLE red SET role = bank;
+         CREATE ROLE pink LOGIN NOINHERIT IN ROLE bank; ALTER ROLE pink SET role = bank`,
+      )
+    })
+
+    /** Leaves a session of that role in the middle of a part. */
+    async function hang(role: string) {
+      const [working, stop] = [Promise.withResolvers<void>(), new AbortController()]
+      const dead = await as(role, async (...args) => {
+        await deposit(...args)
+        working.resolve()
+        await new Promise(() => {})
+      })
+      const tx = newTx(stop.signal)
+      Promise.resolve(dead.prepare(1, tx)).catch(() => {})
+      onTestFinished(() => stop.abort())
+      await working.promise
+      return tx
+    }
+
+    test('abort ends the session of a dead host', async () => {
+      await (await as('red')).abort(await hang('red'))
+      await server.query('east', 'SELECT FROM accounts FOR UPDATE NOWAIT')
+    })
+
+    test('abort names the privilege that it lacks to end the session of another login role', async () => {
+      const [successor, tx] = [await as('pink'), await hang('red')]
+      await expect(successor.abort(tx)).rejects.toThrow(/the role red .*Grant pg_signal_backend/)
+      await server.query('east', 'GRANT pg_signal_backend TO bank')
+      await successor.abort(tx)
+    })
+
+    test.each(['commit', 'abort'] as const)('%s names the role that has prepared the part', async finish => {
+      const [before, after, tx] = [await as('blue'), await as('green'), newTx()]
+      await before.prepare(0, tx)
+      await expect(after[finish](tx)).rejects.toThrow('connect as blue again')
+      await before[finish](tx)
+    })
+
+    test('a login role finishes the part of another one if both take the group role', async () => {
+      const tx = newTx()
+      await (await as('red')).prepare(0, tx)
+      await (await as('pink')).commit(tx)
+      expect(await prepared()).toEqual([])
+    })
+  })
+
   test('opening names a missing table or privilege, with the statements that mend it', async () => {
     const config = { connectionString: server.url('west', 'guest') }
     await server.query('west', 'CREATE ROLE guest LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC')
