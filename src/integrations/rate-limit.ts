@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto'
 import { inspect } from 'node:util'
-import { type Group, type Replica, TuttiError } from 'tutti'
+import type { Group, Replica, TuttiError } from 'tutti'
 import { isLost, optionError } from '../base/errors.js'
 import { refuseForeignGroup } from '../base/foreign-group.js'
 import { asMs } from '../base/input/quantities.js'
 import { RATE_LIMIT_PREFIX } from '../services/machines/adapters.js'
 import {
+  forget,
   type Hits,
   type LimitChange,
   type LimitKey,
@@ -40,6 +41,10 @@ export class TuttiStore {
   readonly #rules = new WindowRules({ now: () => globalThis.performance.now(), timeOfDay: () => Date.now() })
   /** Why the group will never share this limit. */
   #refusal: unknown
+  /** What is wrong with `windowMs`. `express-rate-limit` only logs an error of `init`, and goes on. */
+  #optionError: TuttiError | undefined
+  /** The token of the last change that this server has applied. */
+  #seen: bigint | undefined
   readonly #opening: Promise<Replica<LimitWindows, LimitChange>>
   /** The hits that all servers share. Undefined until this server has joined. */
   #common: Replica<LimitWindows, LimitChange> | undefined
@@ -64,11 +69,11 @@ export class TuttiStore {
   init({ windowMs }: { readonly windowMs: number }): void {
     // The value may be a string from an environment variable.
     const ms = Number(asMs(windowMs))
-    if (!(ms >= 1) || Number.isNaN(new Date(Date.now() + ms).getTime()))
-      throw new TuttiError(
-        'ERR_TUTTI_OPTION',
-        `windowMs must be a positive number of milliseconds, not ${inspect(windowMs)}`,
-      )
+    if (!(ms >= 1) || Number.isNaN(new Date(Date.now() + ms).getTime())) {
+      this.#optionError = optionError(`windowMs must be a positive number of milliseconds, not ${inspect(windowMs)}`)
+      throw this.#optionError
+    }
+    this.#optionError = undefined
     this.#rules.windowMs = Math.floor(ms)
   }
 
@@ -76,8 +81,12 @@ export class TuttiStore {
     return this.#count(keyOf(key), nowMs)
   }
 
-  /** @throws TuttiError if the group has refused the limit, which would otherwise count for each process alone */
+  /**
+   * @throws TuttiError if `init` has failed, or if the group has refused the limit, which would otherwise count for each
+   *   process alone
+   */
   increment(key: string): Count {
+    if (this.#optionError !== undefined) throw this.#optionError
     if (this.#refusal !== undefined) throw this.#refusal
     return this.#add(keyOf(key), 1, Date.now())
   }
@@ -116,6 +125,11 @@ export class TuttiStore {
       if (!hasCode(error, 'ERR_TUTTI_LEFT')) this.#refusal = error
       throw error
     }
+    this.#common.on('change', (change, { token, from }) => {
+      this.#seen = token
+      // This server has dropped its hits in the call of its own reset, and later hits count.
+      if (!('hits' in change) && from.incarnation !== joined.self.incarnation) forget(this.#own, change.reset)
+    })
     this.#share(this.#common)
     return this.#common
   }
@@ -165,7 +179,7 @@ export class TuttiStore {
       for (const entry of this.#own) if (own.push(entry) >= keysMax) break
       const hits = own.map(([key, { startMs, hits }]): Hits => [key, startMs, hits])
       try {
-        await common.send({ hits, windowMs: this.#rules.windowMs })
+        await common.send({ hits, windowMs: this.#rules.windowMs, seen: this.#seen })
       } catch (error) {
         // The hits are sent again after any error, unless this member has left the group for good.
         if (hasCode(error, 'ERR_TUTTI_LEFT')) return

@@ -134,6 +134,45 @@ describe('the store', () => {
       expect(() => store.init({ windowMs } as never)).toThrow('windowMs')
   })
 
+  test('fails each request if the window is no duration, because the middleware only logs that', async () => {
+    const store = new TuttiStore((await membersOf(sim, ['a']))[0])
+    const logger = { error: vi.fn(), warn() {} }
+    const limiter = rateLimit({ windowMs: Number.NaN, store, logger, keyGenerator: () => 'ann', validate: false })
+    const next = vi.fn()
+    await limiter({} as never, { setHeader() {} } as never, next)
+    expect(next.mock.calls).toMatchObject([[{ code: 'ERR_TUTTI_OPTION' }]])
+    store.init({ windowMs: 1_000 })
+    expect(store.increment('ann').totalHits).toBe(1)
+  })
+
+  describe.each(['resetKey', 'resetAll'] as const)('%s forgets the hits that another server', reset => {
+    test.each([
+      ['has not sent yet', 0],
+      ['is sending', 20],
+    ])('%s', async (_, waitMs) => {
+      vi.useFakeTimers({ toFake: ['setTimeout'] })
+      const share = async () => {
+        await vi.advanceTimersByTimeAsync(20)
+        await sim.run(50)
+      }
+      const stores = (await membersOf(sim, ['a', 'b'])).map(group => new TuttiStore(group))
+      await sim.run(200)
+      hit(stores[1], 1)
+      await share()
+      hit(stores[1], 3)
+      // The first server is the sequencer, so its reset overtakes the hits.
+      const done = stores[0][reset]('ann')
+      await vi.advanceTimersByTimeAsync(waitMs)
+      await sim.until(done)
+      await sim.run(5)
+      expect(stores.map(hitsOf)).toEqual([undefined, undefined])
+      hit(stores[1], 2)
+      await share()
+      await share()
+      expect(stores.map(hitsOf)).toEqual([2, 2])
+    })
+  })
+
   test('shares more hits than fit into a message', { tags: 'slow' }, async () => {
     const [store, other] = (await membersOf(sim, ['a', 'b'], { limits: { messageBytesMax: 65_536 } })).map(
       group => new TuttiStore(group),

@@ -1,5 +1,5 @@
 import type { ClockPort } from '../../base/ports.js'
-import { APPROXIMATE, type ReplicaOptions } from './contract.js'
+import { APPROXIMATE, type ChangeOrigin, type ReplicaOptions } from './contract.js'
 
 /** A new window drops at most this many expired ones, so that the first request after a flood stays short. */
 const EVICTIONS_MAX = 64
@@ -19,8 +19,22 @@ export type LimitWindows = Map<LimitKey, LimitWindow>
 /** Hits of a key in the window that began at `startMs`. */
 export type Hits = readonly [key: LimitKey, startMs: number, hits: number]
 
+interface NewHits {
+  readonly hits: readonly Hits[]
+  readonly windowMs?: number
+  /** The token of the last change that the sender had applied, if any. The previous release ignores it. */
+  readonly seen?: bigint | undefined
+}
+
 /** Either new hits, or a reset of one key. A reset without a key applies to all keys. */
-export type LimitChange = { readonly hits: readonly Hits[]; readonly windowMs?: number } | { readonly reset?: LimitKey }
+export type LimitChange = NewHits | { readonly reset?: LimitKey }
+
+interface Reset {
+  readonly token: bigint
+  /** Incarnation of the sender. */
+  readonly from: string
+  readonly atMs: number
+}
 
 type LimitClock = Pick<ClockPort, 'now' | 'timeOfDay'>
 
@@ -30,6 +44,8 @@ export class WindowRules {
   readonly #clock: LimitClock
   /** When this server first saw each window, by its monotonic clock. */
   readonly #seenAtMs = new WeakMap<LimitWindow, number>()
+  /** The latest reset of each key, oldest first, for the length of a window. `undefined` stands for all keys. */
+  readonly #resets = new Map<LimitKey | undefined, Reset>()
 
   constructor(clock: LimitClock) {
     this.#clock = clock
@@ -76,11 +92,26 @@ export class WindowRules {
     return endMs < window.startMs + this.windowMs && endMs <= this.#clock.timeOfDay()
   }
 
-  apply(windows: LimitWindows, change: LimitChange): undefined {
+  apply(windows: LimitWindows, change: LimitChange, { token, from: { incarnation: from } }: ChangeOrigin): undefined {
+    const nowMs = this.#clock.now()
+    for (const [key, { atMs }] of this.#resets) {
+      if (nowMs - atMs <= this.windowMs) break
+      this.#resets.delete(key)
+    }
     if ('hits' in change) {
-      for (const hits of change.hits) this.add(windows, hits)
-    } else if (change.reset === undefined) windows.clear()
-    else windows.delete(change.reset)
+      for (const hits of change.hits) if (!this.#isOvertaken(hits, change.seen, from)) this.add(windows, hits)
+      return
+    }
+    forget(windows, change.reset)
+    this.#resets.delete(change.reset)
+    this.#resets.set(change.reset, { token, from, atMs: nowMs })
+  }
+
+  /** Whether another server has reset the key while these hits were on their way. */
+  #isOvertaken([key]: Hits, seen: bigint | undefined, from: string): boolean {
+    if (seen === undefined || this.#resets.size === 0) return false
+    const resets = [this.#resets.get(key), this.#resets.get(undefined)]
+    return resets.some(reset => reset !== undefined && reset.token > seen && reset.from !== from)
   }
 
   /** Drops windows that have ended by `nowMs`. The map is ordered by their start, so those come first. */
@@ -93,11 +124,17 @@ export class WindowRules {
   }
 }
 
+/** Drops the window of a key, or all windows. */
+export function forget(windows: LimitWindows, key: LimitKey | undefined): void {
+  if (key === undefined) windows.clear()
+  else windows.delete(key)
+}
+
 export const windowsMachine = (rules: WindowRules): ReplicaOptions<LimitWindows, LimitChange> => ({
   [APPROXIMATE]: true,
   expendable: true,
   initial: () => new Map(),
-  apply: (windows, change) => rules.apply(windows, change),
+  apply: (windows, change, origin) => rules.apply(windows, change, origin),
 })
 
 /** A dedicated server learns the length of the windows from the changes, and prunes none until then. */
@@ -106,12 +143,12 @@ export function servedWindowsMachine(clock: LimitClock): ReplicaOptions<LimitWin
   let knowsLength = false
   return {
     ...windowsMachine(rules),
-    apply(windows, change) {
+    apply(windows, change, origin) {
       if ('windowMs' in change && change.windowMs! >= 1) {
         rules.windowMs = change.windowMs!
         knowsLength = true
       }
-      rules.apply(windows, change)
+      rules.apply(windows, change, origin)
     },
     prune(windows) {
       if (knowsLength) rules.evict(windows, clock.timeOfDay(), PRUNED_MAX)
