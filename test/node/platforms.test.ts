@@ -159,6 +159,7 @@ test('a forbidden port is skipped only on Windows, which reserves ranges', () =>
 
 test.each([
   ['linux', 'EHOSTUNREACH', 'ip route add'],
+  ['linux', 'ENOBUFS', 'net.core.optmem_max'],
   ['darwin', 'EHOSTUNREACH', 'Local Network'],
   ['darwin', 'EADDRNOTAVAIL', 'alias 127.0.0.2'],
   ['win32', 'EADDRNOTAVAIL', 'ipconfig'],

@@ -7,7 +7,8 @@ interface Remedies {
   /** Instructions, without a full stop. */
   addRoute(name: string, family: 4 | 6): string
   raiseReceiveBuffer(bytes: number): string
-  readonly allowMoreGroups: string
+  /** For the first multicast group of a socket. Limits on the number of groups apply to each socket alone. */
+  readonly allowGroup: string
   readonly allowPort: string
   readonly allowTraffic: string
 }
@@ -21,7 +22,7 @@ const LINUX: Remedies = {
       ? `try \`ip -6 route add ff00::/8 dev ${name} table local\``
       : `try \`ip link set ${name} up multicast on\` and \`ip route add 239.0.0.0/8 dev ${name}\``,
   raiseReceiveBuffer: bytes => `allow a larger one with \`sysctl -w net.core.rmem_max=${bytes}\``,
-  allowMoreGroups: 'raise `sysctl net.ipv4.igmp_max_memberships`, or leave other groups',
+  allowGroup: 'raise `sysctl net.core.optmem_max`, or check whether the system is short of memory',
   allowPort: 'choose a `port` above 1023, or check the firewall',
   allowTraffic: 'allow UDP in the firewall',
 }
@@ -34,7 +35,7 @@ const BSD: Remedies = {
   addRoute: (name, family) =>
     `try \`route add ${family === 6 ? '-inet6 ff00::/8' : '-net 239.0.0.0/8'} -interface ${name}\``,
   raiseReceiveBuffer: bytes => `allow a larger one with \`sysctl -w kern.ipc.maxsockbuf=${bytes}\``,
-  allowMoreGroups: 'leave other groups',
+  allowGroup: 'check whether the system is short of memory',
 }
 
 const LOCAL_NETWORK = 'allow this program or its terminal under System Settings > Privacy & Security > Local Network'
@@ -51,7 +52,7 @@ const WINDOWS: Remedies = {
   pingWhole: (address, bytes) => `\`ping -f -l ${bytes} ${address}\``,
   addRoute: name => `check that ${name} is connected`,
   raiseReceiveBuffer: () => 'check whether the system is short of memory',
-  allowMoreGroups: 'leave other groups',
+  allowGroup: 'check whether the system is short of memory',
   allowPort: 'choose a `port` that `netsh interface ipv4 show excludedportrange protocol=udp` does not list',
   allowTraffic: 'allow Node.js in Windows Defender Firewall',
 }

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:dgram'
+import { attempt } from '../../base/errors.js'
 import { deviceOf, type InterfaceAddress } from '../addresses/interfaces.js'
 import { multicastInterface } from './udp-socket.js'
 
@@ -15,6 +16,9 @@ export class Memberships {
   readonly #home: InterfaceAddress
   /** By device: the address by which the socket has joined. */
   readonly #others = new Map<string, InterfaceAddress>()
+  /** By device: where the socket should receive besides its home. */
+  #wanted = new Map<string, InterfaceAddress>()
+  #isAtHome = true
   #renewal: NodeJS.Timeout | undefined
 
   /** @param home  where the socket has joined already */
@@ -32,20 +36,18 @@ export class Memberships {
     return this.#renewal !== undefined
   }
 
-  /** Receives the group on the devices of these addresses too, and on no others. */
+  /** Receives the group on the devices of these addresses too, and on no others. Repeats the joins that have failed. */
   setOthers(addresses: readonly InterfaceAddress[]): void {
     const wanted = new Map(addresses.map(at => [deviceOf(at), at]))
     wanted.delete(deviceOf(this.#home))
     for (const [device, at] of this.#others) {
       if (wanted.get(device)?.address === at.address) continue
       // The former address may be gone, and the system would then not find the device.
-      this.#call('dropMembership', wanted.get(device) ?? at)
+      this.#drop(wanted.get(device) ?? at)
       this.#others.delete(device)
     }
-    for (const [device, at] of wanted) {
-      if (!this.#others.has(device)) this.#call('addMembership', at)
-      this.#others.set(device, at)
-    }
+    this.#wanted = wanted
+    if (!this.isRenewing) this.#joinMissing()
   }
 
   /**
@@ -54,10 +56,11 @@ export class Memberships {
    */
   renew(): void {
     if (this.isRenewing) return
-    this.#call('dropMembership', this.#home)
+    this.#drop(this.#home)
+    this.#isAtHome = false
     this.#renewal = setTimeout(() => {
       this.#renewal = undefined
-      this.#call('addMembership', this.#home)
+      this.#joinMissing()
     }, UNSUBSCRIBED_MS).unref()
   }
 
@@ -65,11 +68,27 @@ export class Memberships {
     clearTimeout(this.#renewal)
   }
 
-  #call(name: 'addMembership' | 'dropMembership', at: InterfaceAddress): void {
+  /** A socket has a limited number of memberships, 20 on Linux. So no other device may take the place of the home. */
+  #joinMissing(): void {
+    this.#isAtHome ||= this.#join(this.#home)
+    if (!this.#isAtHome) return
+    for (const [device, at] of this.#wanted)
+      if (!this.#others.has(device) && this.#join(at)) this.#others.set(device, at)
+  }
+
+  /** Returns false if the interface or the socket has just gone, or the socket has all the memberships that it may. */
+  #join(at: InterfaceAddress): boolean {
     try {
-      this.#socket[name](this.#group, multicastInterface(at))
-    } catch {
-      // The interface or the socket has just gone, or the system allows no more multicast groups.
+      this.#socket.addMembership(this.#group, multicastInterface(at))
+      return true
+    } catch (error) {
+      // The socket is still in the group, because it could not leave.
+      return (error as NodeJS.ErrnoException).code === 'EADDRINUSE'
     }
+  }
+
+  /** The interface or the socket may have just gone. */
+  #drop(at: InterfaceAddress): void {
+    attempt(() => this.#socket.dropMembership(this.#group, multicastInterface(at)))
   }
 }

@@ -60,7 +60,7 @@ function sentenceFor(
     case 'ENOMEM':
       return [
         'ERR_TUTTI_NETWORK',
-        `The system allows no more multicast groups on ${at.name}: ${remedies().allowMoreGroups}.`,
+        `The system has no room for a socket or its multicast group on ${at.name}: ${remedies().allowGroup}.`,
       ]
     case 'EACCES':
     case 'EPERM':
