@@ -170,6 +170,8 @@ async function judge(file: string, flags: SimFlags): Promise<boolean> {
   if (flags.workload !== 'messages') throw new TuttiError('ERR_TUTTI_OPTION', '--check needs --workload messages')
   if (flags.packets !== undefined) throw new TuttiError('ERR_TUTTI_OPTION', '--packets needs a run, not --check')
   const trace = await refused(async () => parseTrace(await readFile(file, 'utf8')))
+  if (!trace.some(line => 'event' in line))
+    throw new TuttiError('ERR_TUTTI_OPTION', `${file} has no event of a member to check: record the trace again`)
   const violations = checkTrace(trace)
   const processes = new Set(trace.map(line => line.process)).size
   const held = violations.length === 0

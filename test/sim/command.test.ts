@@ -92,6 +92,15 @@ it('lists the last faults before a violation', { tags: 'slow' }, async () => {
   expect(stdout).toContain(`  ${lastFaults.faults.at(-1).fault}\n  replay`)
 })
 
+it.each(['', '\n', '{"process":"a","op":"leave"}\n', '{"process":"a","event":"unknown"}\n'])(
+  'refuses a trace without events: %j',
+  async text => {
+    const file = join(folder, 'empty.jsonl')
+    await writeFile(file, text)
+    expect(await sim('--check', file)).toMatchObject({ code: 2, stderr: expect.stringContaining('has no event') })
+  },
+)
+
 it('refuses a file that is not a trace, with a message and exit code 2', async () => {
   const file = join(folder, 'no-trace.jsonl')
   await writeFile(file, '{"process":"a"}\n')
