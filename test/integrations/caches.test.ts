@@ -1,6 +1,6 @@
 import { BentoCache, bentostore } from 'bentocache'
 import { memoryDriver } from 'bentocache/drivers/memory'
-import { Cacheable } from 'cacheable'
+import { Cacheable, createKeyv } from 'cacheable'
 import { buildSchema, type ExecutionResult, parse, subscribe } from 'graphql'
 import type { Group } from 'tutti'
 import { TopicBus } from 'tutti/bus'
@@ -60,6 +60,20 @@ describe('cacheable', () => {
     }
     await sim.run(10)
     expect(await caches[1].get('mine')).toBe(49)
+  })
+
+  test.each([
+    ['the default store', () => undefined],
+    ['createKeyv', createKeyv],
+  ])('deletes a key everywhere from a new member that lacks it, with %s', async (_, primary) => {
+    const [a, b] = await membersOf(sim, ['a', 'b'])
+    const old = cacheOf(a)
+    await sim.until(old.set('price', 'old'))
+    await sim.run(10)
+    const late = new Cacheable({ primary: primary(), sync: { qified: new TopicBus(b).cacheable() } })
+    await sim.until(late.delete('price'))
+    await sim.run(10)
+    expect(await old.get('price')).toBeUndefined()
   })
 
   test('changes its store in order, also if the store needs longer for some changes', async () => {
