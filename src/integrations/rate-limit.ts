@@ -82,8 +82,8 @@ export class TuttiStore {
   }
 
   /**
-   * @throws TuttiError if `init` has failed, or if the group has refused the limit, which would otherwise count for each
-   *   process alone
+   * @throws TuttiError if `init` has failed, or if the group has refused the limit, which would otherwise count for
+   *   each process alone
    */
   increment(key: string): Count {
     if (this.#optionError !== undefined) throw this.#optionError

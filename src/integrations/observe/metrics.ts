@@ -333,7 +333,7 @@ export function metricsText(group: Group): string {
   }).join('')
 }
 
-/** The members that report to one registry or meter, each with the labels that set it apart from others of its group. */
+/** The members that report to one registry or meter, with the labels that tell those of one group apart. */
 type Reporters = Map<Group, Value['labels']>
 
 function addReporter(reporters: Reporters, member: Group): void {

@@ -124,7 +124,7 @@ export class ServerCluster {
     return this.#isAlone ? Promise.resolve() : this.#ready
   }
 
-  /** Resolves when the last namespace has been removed. Without a quorum, this server has not `left` the cluster yet. */
+  /** Resolves when the last namespace has been removed. Without a quorum, `left` is still pending then. */
   get closed(): Promise<{ readonly left: Promise<void> }> {
     return this.#closed.promise
   }

@@ -32,7 +32,7 @@ export const sendMutants = [
     'Skipped = false',
   ),
   behind('continues behind lost entries', 'integrations/export/index', '!this.#stream.isLastExact ||', 'true ||'),
-  exported('takes a skipped token for an entry', BACKLOG, 'token\n    this.pass(token)', 'token\n    this.store(token)'),
+  exported('takes a skip for an entry', BACKLOG, 'token\n    this.pass(token)', 'token\n    this.store(token)'),
   upgraded('trusts a full backlog of the previous release', BACKLOG, 'size => size > room', '() => false'),
   upgraded('trusts a writer of the previous release', 'integrations/export/index', '(mayWriterSkip &&', '(false &&'),
 ]
