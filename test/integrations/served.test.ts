@@ -115,10 +115,11 @@ test('a window of a rate limit keeps its end through a power cut', { tags: 'slow
 })
 
 test('a server drops the windows of a rate limit after the length that the changes state', () => {
+  const origin = { token: 1n, from: { incarnation: 'a' } }
   let nowMs = 0
   const machine = adapterFactoryOf('rate limit login')({ now: () => nowMs, timeOfDay: () => nowMs })
   const windows = machine.initial()
-  machine.apply(windows, { hits: [['ann', 0, 1]], windowMs: 900_000 })
+  machine.apply(windows, { hits: [['ann', 0, 1]], windowMs: 900_000 }, origin)
   const sizes = [899_999, 900_000].map(atMs => {
     nowMs = atMs
     machine.prune(windows)
