@@ -242,12 +242,76 @@ describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
     await click('Pause')
     expect(await page.locator('.name').last().textContent()).toBe(NAME)
     expect(await page.locator('#faults b, .diagram b').count()).toBe(0)
-    const acts = new URLSearchParams(new URL(page.url()).hash).getAll('act').map(act => act.replace(/^\d+,/, ''))
-    expect(acts).toEqual(['loss,0', `add,${NAME}`, 'kill,viola', 'split', 'heal', 'restart,viola', `kill,${NAME}`])
+    expect(actsOf(page)).toEqual([
+      'loss,0',
+      `add,${NAME}`,
+      'kill,viola',
+      'split',
+      'heal',
+      'restart,viola',
+      `kill,${NAME}`,
+    ])
     await click('Replay')
     await page.getByRole('button', { name: `Restart ${NAME}` }).waitFor({ state: 'detached' })
     await page.getByRole('button', { name: `Restart ${NAME}` }).waitFor()
     expect(await page.textContent('#percent')).toBe('0 %')
+  })
+
+  const actsOf = (page: Page) =>
+    new URLSearchParams(new URL(page.url()).hash).getAll('act').map(act => act.replace(/^\d+,/, ''))
+
+  test('Space pauses after a click on a button, and presses a button that the keyboard has reached', async () => {
+    const page = await open('chapter=playground')
+    await page.getByRole('button', { name: 'Kill viola' }).click()
+    await page.getByRole('button', { name: 'Restart viola' }).waitFor()
+    await page.keyboard.press(' ')
+    expect(await page.getAttribute('#play', 'aria-label')).toBe('Play')
+    for (const key of ['Tab', 'Shift+Tab', ' ']) await page.keyboard.press(key)
+    await expect.poll(() => actsOf(page)).toEqual(['kill,viola', 'restart,viola'])
+  })
+
+  test('the keys of the chapters work after the choice of a speed or a seed', async () => {
+    const page = await open('chapter=playground', { reducedMotion: 'reduce' })
+    await page.focus('#speed')
+    await page.keyboard.press('ArrowDown')
+    await page.keyboard.press('1')
+    await expect.poll(() => page.url()).toBe(`${url}#chapter=nacks&seed=1`)
+    expect(await page.inputValue('#speed')).toBe('2')
+    await page.fill('#seed', '')
+    await page.keyboard.type('42\n')
+    await page.waitForSelector('nav a[href$="seed=42"]')
+    await page.keyboard.press('3')
+    await expect.poll(() => page.url()).toBe(`${url}#chapter=flush&seed=42`)
+    expect(await page.inputValue('#seed')).toBe('42')
+  })
+
+  test('a double click acts once, and members that are added in quick succession get different names', async () => {
+    const page = await open('chapter=playground')
+    await page.dblclick('#join')
+    await expect.poll(() => page.locator('#members button').count()).toBe(6)
+    await page.dblclick('#split', { delay: 100 })
+    await page.evaluate(() => {
+      for (let i = 0; i < 2; i++) document.getElementById('join')!.click()
+    })
+    await expect.poll(() => page.locator('#members button').count()).toBe(8)
+    expect(actsOf(page).map(act => act.split(',')[0])).toEqual(['add', 'split', 'add', 'add'])
+  })
+
+  test.each(['restart', 'commit'])('a phone follows the playback of %s', async chapter => {
+    const page = await open(`chapter=${chapter}&seed=42`, { viewport: { width: 390, height: 664 } })
+    const isInSight = (row: Locator) =>
+      row.evaluate(node => {
+        const { top, bottom } = node.getBoundingClientRect()
+        return top > -1 && bottom <= document.querySelector('footer')!.getBoundingClientRect().top
+      })
+    const rows = page.locator('.panel').first().locator('.diagram')
+    await page.selectOption('#speed', '0.25')
+    await expect.poll(() => isInSight(rows.first())).toBe(true)
+    await page.selectOption('#speed', '4')
+    await page.waitForSelector('#play[aria-label=Play]')
+    await expect.poll(() => isInSight(rows.last())).toBe(true)
+    await page.click('#replay')
+    await expect.poll(() => isInSight(rows.first())).toBe(true)
   })
 
   test('the playground draws what the trace of the URL’s run has', async () => {

@@ -21,6 +21,13 @@ export class FaultControls {
       this.#showLoss()
     })
     loss.addEventListener('change', () => act('loss', loss.value))
+    // The second half of a double click would undo the first, or add a member that nobody has asked for.
+    const ignoreSecondClick = event => {
+      if (event.detail !== 2) return
+      event.preventDefault()
+      event.stopPropagation()
+    }
+    byId('faults').addEventListener('click', ignoreSecondClick, { capture: true })
     byId('split').addEventListener('click', () => act(this.#isSplit ? 'heal' : 'split'))
     byId('add').addEventListener('submit', event => {
       event.preventDefault()
@@ -35,14 +42,19 @@ export class FaultControls {
     byId('members').replaceChildren()
   }
 
-  show({ panels: [{ marks }], pastActs }) {
+  show({ panels: [{ marks }], pastActs, settledActs }) {
     const states = new Map(marks.filter(({ kind }) => kind === 'state').map(({ lane, state }) => [lane, state]))
     for (const [lane, state] of states) this.#showMember(lane, state === 'down' ? 'restart' : 'kill')
     this.#isSplit = (marks.findLast(({ kind }) => kind === 'split')?.above ?? null) !== null
     setText(byId('split'), this.#isSplit ? 'Heal the network' : 'Split the network')
     const { names, LOSS_PERCENT } = this.#rules
-    const isFull = states.size === names.length
-    byId('name').placeholder = isFull ? '' : names.find(name => !states.has(name))
+    // A member that was just added has no state yet.
+    const taken = new Set([
+      ...states.keys(),
+      ...settledActs.flatMap(({ verb, value }) => (verb === 'add' ? value : [])),
+    ])
+    const isFull = taken.size >= names.length
+    byId('name').placeholder = isFull ? '' : names.find(name => !taken.has(name))
     byId('name').disabled = byId('join').disabled = isFull
     const percent = pastActs.findLast(({ verb }) => verb === 'loss')?.value ?? `${LOSS_PERCENT}`
     // Leave the slider where the user has put it, until the run has caught up with that loss.

@@ -112,6 +112,7 @@ function act(verb, value) {
   if (!player?.isEndless || player.run.isComplete) return
   report(undefined)
   player.run.act(verb, value)
+  faults.show(player.run)
   if (!isPlaying) player.seek(player.run.to)
   play(true)
 }
@@ -145,6 +146,7 @@ function animate(nowMs) {
   if (isPlaying && player.isOver) play(false)
   if (player.isEndless) supply(player)
   player.show()
+  player.follow(isPlaying)
 }
 
 function useSeed(seed) {
@@ -170,14 +172,22 @@ const KEYS = {
   ...Object.fromEntries(captions.map((_, i) => [i, () => byId('chapters').children[i].click()])),
 }
 
+/** The control that the user has last clicked or touched, unless the keyboard has moved the focus since. */
+let clicked
+
+/** Whether the focused control needs the key itself. */
+function isTaken({ key, target }) {
+  if (target.matches('input:not([type])')) return true
+  if (target.matches('[type=range]')) return key.length > 1
+  // A click leaves the focus behind, but only somebody who has come by keyboard means to work the control with keys.
+  if (target === clicked) return false
+  return key === ' ' ? target.matches('button, select, [type=checkbox]') : key.length > 1 && target.matches('select')
+}
+
 function onKey(event) {
-  const { key, target, ctrlKey, metaKey, altKey } = event
-  // A control keeps the keys that it uses itself.
-  const isTaken =
-    target.matches('select, input:not([type])') ||
-    (key === ' ' && target.matches('button, [type=checkbox]')) ||
-    (key.length > 1 && target.matches('[type=range]'))
-  if (isTaken || ctrlKey || metaKey || altKey || !Object.hasOwn(KEYS, key)) return
+  const { key, ctrlKey, metaKey, altKey } = event
+  if (key === 'Tab') clicked = undefined
+  if (isTaken(event) || ctrlKey || metaKey || altKey || !Object.hasOwn(KEYS, key)) return
   event.preventDefault()
   KEYS[key]()
 }
@@ -197,12 +207,17 @@ byId('status').addEventListener('change', () => player?.lay())
 byId('shuffle').addEventListener('click', () => useSeed(1 + Math.floor(Math.random() * SEEDS)))
 byId('seeds').addEventListener('submit', event => {
   event.preventDefault()
+  // The field would take the digits that choose a chapter.
+  byId('seed').blur()
   useSeed(byId('seed').value.trim())
 })
 byId('position').addEventListener('input', ({ target: { value, max } }) => {
   if (player !== undefined) seek(player.run.from + ((player.run.to - player.run.from) * value) / max)
 })
 byId('panels').addEventListener('pointermove', onDrag)
+addEventListener('pointerdown', ({ target }) => {
+  clicked = target.closest('button, select, input') ?? target.closest('label')?.control
+})
 addEventListener('keydown', onKey)
 addEventListener('hashchange', open)
 new ResizeObserver(() => requestAnimationFrame(() => player?.lay())).observe(byId('panels'))

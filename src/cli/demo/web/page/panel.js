@@ -79,6 +79,8 @@ function reserveHeight(box, contents, show) {
 export class RunPanel {
   node
   sheet
+  /** The element of the row that shows the present. */
+  present
   #data
   #score
   #counters = element('ul', { className: 'counters' })
@@ -137,7 +139,11 @@ export class RunPanel {
   }
 
   show(nowMs, selected) {
-    for (const [i, row] of this.#rows.entries()) row.show(this.sheet.frame(nowMs, i))
+    for (const [i, row] of this.#rows.entries()) {
+      const frame = this.sheet.frame(nowMs, i)
+      row.show(frame)
+      if (i === 0 || frame.nowX >= 0) this.present = row.node
+    }
     this.#showScore(nowMs)
     this.#showKnowledge(nowMs, selected)
   }

@@ -26,6 +26,8 @@ export class RunPlayer {
   #shown
   /** The member whose knowledge is shown. */
   #selected
+  /** The row of each panel that showed the present at the last call of `follow`. */
+  #presents
 
   constructor(run, caption) {
     this.run = run
@@ -110,6 +112,24 @@ export class RunPlayer {
     setText(byId('event'), this.#narration(nowMs + INSTANT_MS))
     byId('position').value = (byId('position').max * (this.position - from)) / (to - from)
     byId('position').ariaValueText = duration(nowMs)
+  }
+
+  /**
+   * On a small screen, scrolls to the present when that reaches another row of the panel that the user is looking at.
+   * In between, the user scrolls freely.
+   */
+  follow(isPlaying) {
+    const presents = this.#panels.map(({ present }) => present)
+    // A run that opens paused leaves the page at its story.
+    const before = this.#presents ?? (isPlaying ? [] : presents)
+    this.#presents = presents
+    if (presents.every((row, i) => row === before[i]) || !matchMedia(SMALL_SCREEN).matches) return
+    const heights = this.#panels.map(({ node }) => {
+      const { top, bottom } = node.getBoundingClientRect()
+      return Math.min(bottom, innerHeight) - Math.max(top, 0)
+    })
+    const watched = heights.indexOf(Math.max(...heights))
+    if (presents[watched] !== before[watched]) presents[watched].scrollIntoView({ block: 'nearest' })
   }
 
   #select(lane) {

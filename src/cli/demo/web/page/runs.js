@@ -71,10 +71,14 @@ export class PlaygroundRun {
     return this.acts.slice(0, this.#sent)
   }
 
+  /** The past acts, and those that the server gets next. */
+  get settledActs() {
+    return this.acts.filter(({ atMs }, i) => i < this.#sent || atMs === this.#askedMs)
+  }
+
   /** Adds an act of the user, which replaces the remaining acts from the URL. */
   act(verb, value = '') {
-    this.acts = this.acts.filter(({ atMs }, i) => i < this.#sent || atMs === this.#askedMs)
-    this.acts.push({ atMs: this.#askedMs, verb, value })
+    this.acts = [...this.settledActs, { atMs: this.#askedMs, verb, value }]
   }
 
   /** Keeps the run ahead of a position. Resolves with the new marks, or returns undefined if there is nothing to do. */
