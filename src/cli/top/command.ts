@@ -64,7 +64,8 @@ function look(observer: Observer): Promise<Overview> {
     let surveys = 0
     const stop = watch(observer, overview => {
       surveys++
-      const lacksAnswers = isEmpty(overview) || overview.alerts.some(({ reason }) => reason === 'no-answer')
+      const lacksAnswers =
+        isEmpty(overview) || overview.alerts.some(({ reason }) => reason === 'no-answer' || reason === 'no-quorum')
       if (surveys < SURVEYS_MAX && (lacksAnswers || !hasRates(overview))) return
       stop()
       resolve(overview)

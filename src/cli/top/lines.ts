@@ -62,7 +62,9 @@ export function linesOf(
   }
   const sizes = views.map(({ id, members }) => `${members.length} member${members.length > 1 ? 's' : ''} in view ${id}`)
   if (views.length === 0) sizes.push('no view')
-  const silent = new Set(alerts.find(({ reason }) => reason === 'no-answer')?.members)
+  const standstill = alerts.find(({ reason }) => reason === 'no-quorum' || reason === 'no-view')
+  const silent = new Set((standstill ?? alerts.find(({ reason }) => reason === 'no-answer'))?.members)
+  const isRepeated = ({ members }: Wait): boolean => standstill !== undefined && members.every(name => silent.has(name))
   const current = (member: MemberOverview): MemberOverview =>
     silent.has(member.name) ? { ...member, report: undefined, rates: undefined } : member
   const tables = [...views.map(({ members }) => members.map(current)), outside].filter(({ length }) => length > 0)
@@ -70,7 +72,7 @@ export function linesOf(
   return [
     heading,
     ...alerts.flatMap(alertOf),
-    ...waits.flatMap(noticeOf),
+    ...waits.filter(wait => !isRepeated(wait)).flatMap(noticeOf),
     ...(health === undefined ? [] : ['', ...healthTable(health)]),
     ...tables.flatMap(members => [
       ...ratesOf(health ? members.map(withoutRank) : members, lineChars),

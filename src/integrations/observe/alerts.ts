@@ -15,10 +15,16 @@ export interface Alert {
     | 'memory-full'
     | 'reader-behind'
     | 'slow-sequencer'
-  /** Names of the members that it is about. Empty if it is about the whole group. */
+  /** Names of the members that it is about. Without a view or a quorum, these are the missing ones. */
   readonly members: readonly string[]
   /** The reason as a sentence. */
   readonly text: string
+  readonly remedy: string
+}
+
+/** What the alerts need to know of a `Wait`. */
+interface KnownWait {
+  readonly reason: string
   readonly remedy: string
 }
 
@@ -31,8 +37,13 @@ const CHECK = 'Check the process, the host and its link.'
 /**
  * @param reports  the answers to the last survey
  * @param expected  names of the members that should have answered it
+ * @param waits  those of the same overview
  */
-export function alertsOf(reports: readonly MemberReport[], expected: readonly string[]): Alert[] {
+export function alertsOf(
+  reports: readonly MemberReport[],
+  expected: readonly string[],
+  waits: readonly KnownWait[],
+): Alert[] {
   const answering = new Set(reports.map(({ name }) => name))
   const silent = expected.filter(name => !answering.has(name))
   if (reports.length === 0) {
@@ -43,18 +54,17 @@ export function alertsOf(reports: readonly MemberReport[], expected: readonly st
   if (reports.some(({ health }) => health)) return readersBehind(reports)
   const seats = seatsIn(reports)
   const absent = seats.filter(({ state, isFormer }) => state === 'absent' && !isFormer).map(({ name }) => name)
+  const others = [...lackOfMemory(reports), ...slowSequencer(reports), ...readersBehind(reports)]
+  if (!reports.some(hasQuorum)) return [standstill(reports, [...silent, ...absent], waits), ...others]
   const excluded = recentlyExcluded(reports, new Set([...answering, ...expected, ...absent]))
   const seatsText = (names: string) =>
     `${absent.length} of ${seats.length} seats ${absent.length > 1 ? 'are' : 'is'} absent: ${names}.`
   return [
-    ...standstill(reports),
     ...about('no-answer', silent, names => `No answer from ${names}.`, CHECK),
     ...about('absent-seat', absent, seatsText, `${CHECK} Restart no other server.`),
     ...missingServers(reports, absent.length),
     ...about('excluded', excluded, names => `Excluded in the last minute, and not back: ${names}.`, CHECK),
-    ...lackOfMemory(reports),
-    ...slowSequencer(reports),
-    ...readersBehind(reports),
+    ...others,
   ]
 }
 
@@ -95,11 +105,21 @@ function readersBehind(reports: readonly MemberReport[]): Alert[] {
   })
 }
 
-function standstill(reports: readonly MemberReport[]): Alert[] {
-  if (reports.some(hasQuorum)) return []
+/** The only alert about missing members while the group stands still, because all others would name them again. */
+function standstill(reports: readonly MemberReport[], missing: string[], waits: readonly KnownWait[]): Alert {
   const lack = reports.some(({ place }) => place !== null) ? 'quorum' : 'view'
-  const remedy = 'Start the other members, or check the links to them.'
-  return [{ reason: `no-${lack}`, members: [], text: `No member that answers has a ${lack}.`, remedy }]
+  const [cause] = [
+    ...about('no-answer', missing, names => `No answer from ${names}.`, ''),
+    ...missingServers(reports, 0),
+  ]
+  // Only a group that has had a quorum can be re-formed.
+  const loss = waits.find(({ reason }) => reason === 'no-quorum')
+  return {
+    reason: `no-${lack}`,
+    members: cause?.members ?? [],
+    text: `No member that answers has a ${lack}.${cause ? ` ${cause.text}` : ''}`,
+    remedy: `Start the other members, or check the links to them.${loss ? ` ${loss.remedy}` : ''}`,
+  }
 }
 
 /** @param named  how many of them another alert names */

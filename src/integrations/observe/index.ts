@@ -2,8 +2,10 @@ import { type Group, TuttiError } from 'tutti'
 import { checkSignal } from '../../base/async.js'
 import { refuseForeignGroup } from '../../base/foreign-group.js'
 import { healthText } from '../../base/health.js'
+import { JOINS } from '../../base/join-progress.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
-import { LivePage } from './live-page.js'
+import { failed, joining } from './absence.js'
+import { absentPage, LivePage } from './live-page.js'
 import { metricsText } from './metrics.js'
 import { type Listener, listener, type Responses, respond, respondJson, respondText } from './responses.js'
 import type { Surveyed } from './watch.js'
@@ -29,19 +31,22 @@ export { type Surveyed, watch } from './watch.js'
  * | `/events` | server-sent events, each with an `Overview` |
  */
 export function observe(group: Group | Promise<Group>): Listener {
-  let responses = unavailable('this member has not joined the group yet')
+  const progress = 'then' in group ? JOINS.get(group) : undefined
+  let responses = { ...unavailable('this member has not joined the group yet'), ...absentPage(() => joining(progress)) }
   const begin = (member: Group) => {
     refuseForeignGroup(member)
-    const page = new LivePage(member)
-    responses = { ...page.responses, ...responsesOf(member) }
-    member.once('left', () => {
-      page.close()
-      responses = unavailable('this member has left the group')
-    })
+    const page = new LivePage(member).responses
+    const onLeft = () => {
+      responses = { ...unavailable('this member has left the group'), ...page }
+    }
+    responses = { ...responsesOf(member), ...page }
+    if (member.internals.lifecycle.isClosed) onLeft()
+    else member.once('left', onLeft)
   }
   if ('then' in group) {
     group.then(begin).catch((error: Error) => {
-      responses = unavailable(`this member could not join the group: ${error.message}`)
+      const page = absentPage(() => failed(progress?.group, error))
+      responses = { ...unavailable(`this member could not join the group: ${error.message}`), ...page }
     })
   } else begin(group)
   return listener(() => responses)
@@ -49,7 +54,7 @@ export function observe(group: Group | Promise<Group>): Listener {
 
 export interface PageOptions {
   /**
-   * If true, surveys the group even while no page is open, so that the history of views has no gaps. This keeps the
+   * If true, surveys the group even while no page is open, so that an observer's history has no gaps. This keeps the
    * process alive.
    */
   readonly continuous?: boolean | undefined
@@ -110,5 +115,5 @@ function problemOf(group: Group): string | undefined {
 
 function unavailable(reason: string): Responses {
   const answer: Responses[string] = response => respondText(response, 503, reason)
-  return Object.fromEntries(['/', '/view', '/stats', '/healthz', '/metrics', '/events'].map(path => [path, answer]))
+  return Object.fromEntries(['/view', '/stats', '/healthz', '/metrics'].map(path => [path, answer]))
 }

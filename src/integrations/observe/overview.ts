@@ -1,5 +1,6 @@
 import type { Health, MemberReport, ReportedCounter } from 'tutti'
 import { commonHealth } from '../../base/health.js'
+import { hasQuorum } from '../../base/reports.js'
 import { type Alert, alertsOf } from './alerts.js'
 import { type PastView, ViewHistory } from './view-history.js'
 
@@ -114,7 +115,7 @@ export class ReportCollector {
     const answers = [...this.#answers.values()]
     // Include the previous survey, because an answer may be lost or late.
     const recent = answers.filter(({ survey }) => this.#survey - survey <= 1).map(({ report }) => report)
-    const waits = waitsOf(recent)
+    const waits = waitsOf(recent, this.#group)
     const places = recent.flatMap(({ name, place, laggards }) => (place === null ? [] : [{ ...place, name, laggards }]))
     const newest = new Map<string, number>()
     for (const { lineage, view } of places) newest.set(lineage, Math.max(view, newest.get(lineage) ?? 0))
@@ -147,7 +148,7 @@ export class ReportCollector {
       survey + Number(isLate) >= this.#survey ? report : [],
     )
     const inViews = views.flatMap(({ members }) => members.map(({ name }) => name))
-    const alerts = alertsOf(fresh, fresh.length > 0 ? inViews : this.#lastSeen)
+    const alerts = alertsOf(fresh, fresh.length > 0 ? inViews : this.#lastSeen, waits)
     return {
       group: this.#group,
       views,
@@ -203,7 +204,7 @@ const REASONS: Readonly<Record<string, readonly [one: string, several: string, r
   'no-quorum': [
     'is missing, and the others do not form a quorum',
     'are missing, and the others do not form a quorum',
-    'The group continues when they are back. If they never return, run `tutti reform GROUP`.',
+    'The group continues when they are back.',
   ],
   log: [
     'has a disk that is full or does not answer',
@@ -232,15 +233,25 @@ const BYZANTINE_REASONS: typeof REASONS = {
   name: ['runs twice', 'run twice', 'Stop the old process.'],
 }
 
-function waitsOf(reports: readonly MemberReport[]): Wait[] {
+/** The command comes last and has no full stop, so that it can be copied. */
+function reformAdvice(group: string): string {
+  const word = /^[\w.:@/-]+$/.test(group) ? group : `'${group.replaceAll("'", "'\\''")}'`
+  return `If they are gone for good, run: tutti reform ${word}`
+}
+
+function waitsOf(reports: readonly MemberReport[], group: string): Wait[] {
   const waits = new Map<string, Wait & { waiting: string[] }>()
-  for (const { name, waiting, health } of reports) {
+  const views = reports.flatMap(report => (hasQuorum(report) && report.place) || [])
+  for (const { name, place, waiting, health } of reports) {
+    // A member that the group has left behind blames the others, and advises a `reform` that nobody needs.
+    if (!health && views.some(({ lineage, view }) => lineage === place?.lineage && view > place.view)) continue
     const reason = (health ? BYZANTINE_REASONS : REASONS)[waiting?.reason ?? '']
     if (waiting === null || reason === undefined || waiting.members.length === 0) continue
     const members = [...waiting.members].sort()
     const key = JSON.stringify([waiting.reason, members])
     const wait = waits.get(key)
-    const [one, several, remedy] = reason
+    const [one, several, advice] = reason
+    const remedy = waiting.reason === 'no-quorum' && !health ? `${advice} ${reformAdvice(group)}` : advice
     const problem = members.length > 1 ? several : one
     if (wait === undefined) waits.set(key, { members, waiting: [name], reason: waiting.reason, problem, remedy })
     else wait.waiting.push(name)

@@ -50,13 +50,13 @@ export const HTML: string = `<!doctype html>
   .awaited { box-shadow: inset 4px 0 var(--alarm), inset 0 0 0 99rem var(--alarm-ground); }
   .awaited b, .awaited small { color: var(--alarm); }
   .silent td { color: var(--quiet); }
-  .stale table { opacity: .45; }
+  code { display: inline-block; color: var(--ink); font: .9375em ui-monospace, monospace; }
   h2 { font-size: 1.125rem; font-weight: 650; }
   #past ol { margin: .5rem -1rem 0; padding: 0; list-style: none; }
   #past li { display: grid; grid-template-columns: 9rem 12rem 1fr; gap: 0 .75rem; padding: .5rem 1rem; border-top: 1px solid var(--line); align-items: baseline; }
   #past li > span { overflow-wrap: anywhere; min-width: 0; }
-  #past .excluded { box-shadow: inset 4px 0 var(--alarm); }
-  .stale #past { opacity: .45; }
+  #past .excluded, #past .outage { box-shadow: inset 4px 0 var(--alarm); }
+  .stale #past { opacity: .6; }
   @media (max-width: 40rem) {
     #past li { grid-template-columns: 1fr auto; }
     #past li > :first-child { order: 1; }
@@ -82,7 +82,7 @@ export const HTML: string = `<!doctype html>
 <main>
   <div id="views"></div>
   <section id="past" hidden>
-    <h2>History of views</h2>
+    <h2>History</h2>
     <small>Newest first. A member is excluded if it crashes, stalls, is cut off or reads too slowly.</small>
     <ol id="past-views"></ol>
   </section>
@@ -164,7 +164,7 @@ export const HTML: string = `<!doctype html>
     const answers = report && !silent.has(name)
     const seen = health?.members.find(each => each.name === name)
     const notes = [
-      isLeader && 'leader',
+      answers && isLeader && 'leader',
       rank === 0 && !health && 'sequencer',
       name === health?.primary && 'primary',
       ...(seen ? faultsOf(seen) : []),
@@ -179,9 +179,9 @@ export const HTML: string = `<!doctype html>
     if (answers) title.append(...feedTexts(report).map(text => element('small', { className: 'identity' }, text)))
     const isMarked = isAwaited || (seen && faultsOf(seen).length > 0)
     const className = \`\${isMarked ? 'awaited' : ''} \${answers ? '' : 'silent'}\`
-    const cells = COLUMNS.map(([counter, , label]) => cell(label, rates ? figure(rates[counter]) : '–', !(rates?.[counter] > 0)))
+    const cells = COLUMNS.map(([counter, , label]) => (answers && rates ? cell(label, figure(rates[counter]), !(rates[counter] > 0)) : cell(label, '–', true)))
     for (const [label, textOf] of SENDING) {
-      const text = report?.sending ? textOf(report.sending) : null
+      const text = answers && report.sending ? textOf(report.sending) : null
       cells.push(cell(label, text ?? (report?.sending === null ? '?' : '–'), text === null))
     }
     const samples = history.get(report?.incarnation) ?? []
@@ -196,15 +196,19 @@ export const HTML: string = `<!doctype html>
     return element('table', {}, element('thead', {}, head), element('tbody', {}, ...rows))
   }
 
+  /** Every second piece is code. */
+  const withCode = pieces => pieces.map((piece, i) => (i % 2 === 1 ? element('code', {}, piece) : piece))
+  const withCommand = remedy => withCode(remedy.split(/(?<=run: )(tutti .*)/s))
+
   function notice({ members, problem, waiting, remedy }) {
     const others = waiting.filter(name => !members.includes(name))
     const [verb, whom] = [others.length > 1 ? 'wait' : 'waits', members.length > 1 ? 'them' : 'it']
     const consequence = others.length > 0 ? \`\${list.format(others)} \${verb} for \${whom}. \` : ''
     const cause = element('p', {}, element('b', {}, list.format(members)), \` \${problem}.\`)
-    return element('div', { className: 'wait' }, cause, element('small', {}, consequence + remedy))
+    return element('div', { className: 'wait' }, cause, element('small', {}, consequence, ...withCommand(remedy)))
   }
 
-  const alertNotice = ({ text, remedy }) => element('div', { className: 'wait' }, element('p', {}, text), element('small', {}, remedy))
+  const alertNotice = ({ text, remedy }) => element('div', { className: 'wait' }, element('p', {}, text), element('small', {}, ...withCommand(remedy)))
 
   /** Appends the rates of the members to their charts, and forgets members that have gone. */
   function remember(members) {
@@ -217,27 +221,42 @@ export const HTML: string = `<!doctype html>
     }
   }
 
-  function pastView({ lineage, id, size, atMs, cause, text }, hasLineages) {
+  function timeText(atMs) {
     const date = new Date(atMs)
     const isToday = date.toDateString() === new Date().toDateString()
     const day = isToday ? '' : date.toLocaleDateString('en-GB', { day: 'numeric', month: 'short' }) + ', '
-    const time = element('small', {}, (cause ? '' : 'by ') + day + date.toLocaleTimeString('en-GB'))
+    return day + date.toLocaleTimeString('en-GB')
+  }
+
+  function pastView({ lineage, id, size, atMs, cause, text }, hasLineages) {
+    const time = element('small', {}, (cause ? '' : 'by ') + timeText(atMs))
     const view = element('span', {}, element('b', {}, \`view \${id}\`), element('small', {}, \`\${size} member\${size === 1 ? '' : 's'}\`))
     if (hasLineages) view.append(element('small', { className: 'identity' }, \`lineage \${lineage.slice(-6)}\`))
     const className = cause?.members.some(({ change }) => change === 'excluded' || change === 'unknown') ? 'excluded' : ''
     return element('li', { className }, time, view, element('span', { className: cause ? '' : 'zero' }, text))
   }
 
-  let shownPast
+  function pastOutage({ atMs, endMs, text, isStall }) {
+    const length = endMs === null ? 'ongoing' : 'for ' + age(Math.max(1000, endMs - atMs))
+    const kind = element('span', {}, element('b', {}, isStall ? 'gap' : 'outage'), element('small', {}, length))
+    return element('li', { className: 'outage' }, element('small', {}, timeText(atMs)), kind, element('span', {}, text))
+  }
 
-  /** Redraws only after a change, so that the text can be selected. */
-  function showPast(views) {
-    const past = JSON.stringify([views, new Date().toDateString()])
-    if (past === shownPast) return
-    shownPast = past
+  /** Redraws only after a change, so that the text can be selected, and a screen reader does not repeat it. */
+  function fill(id, nodes) {
+    const { children } = at(id)
+    if (nodes.length !== children.length || nodes.some((node, i) => !node.isEqualNode(children[i]))) at(id).replaceChildren(...nodes)
+  }
+
+  /** The times in which the server could not be reached, or was not in the group. It forgets them if it restarts. */
+  const gaps = []
+
+  function showPast(views, outages) {
     const hasLineages = views.some(({ lineage }) => lineage !== views[0].lineage)
-    at('past').hidden = views.length === 0
-    at('past-views').replaceChildren(...views.map(view => pastView(view, hasLineages)))
+    const isExplained = gap => outages.some(({ atMs, endMs, isStall }) => isStall && atMs < gap.endMs && gap.atMs < endMs)
+    const entries = [...views, ...outages, ...gaps.filter(gap => !isExplained(gap))].sort((a, b) => b.atMs - a.atMs)
+    at('past').hidden = entries.length === 0
+    fill('past-views', entries.map(entry => ('lineage' in entry ? pastView(entry, hasLineages) : pastOutage(entry))))
   }
 
   /** The health of the group, if it is Byzantine. */
@@ -259,45 +278,137 @@ export const HTML: string = `<!doctype html>
     return element('div', { className: 'wait' }, element('p', {}, ...parts, '.'), element('small', {}, margin))
   }
 
+  function outsideNotice(members) {
+    const [verb, pronoun] = members.length > 1 ? ['are', 'They are joining, or were'] : ['is', 'It is joining, or was']
+    const text = \`\${list.format(members.map(({ name }) => name))} \${verb} not in the group's view.\`
+    return alertNotice({ text, remedy: \`\${pronoun} excluded. If this lasts, look at the warnings there.\` })
+  }
+
+  const NOBODY = { text: 'No member answers.', remedy: 'Start the members, or compare the peers and the secret with theirs.' }
+  const PARTITION = { text: 'The group is partitioned.', remedy: 'Its sides merge when they can reach each other.' }
+
+  function titleOf({ group, waits }, standstill, hasMembers, hasProblems) {
+    if (!hasMembers) return \`No answer from \${group}\`
+    if (standstill) return \`\${group} has no quorum\`
+    if (waits.length > 0) return \`\${group} waits for \${list.format(waits[0].members)}\`
+    return hasProblems ? \`\${group} is degraded\` : group
+  }
+
   function show(overview) {
     const { group, views, outside, waits, alerts } = overview
-    silent = new Set(alerts.find(({ reason }) => reason === 'no-answer')?.members)
+    const standstill = alerts.find(({ reason }) => reason === 'no-quorum' || reason === 'no-view')
+    silent = new Set((standstill ?? alerts.find(({ reason }) => reason === 'no-answer'))?.members)
     health = overview.health
     const all = [...views.flatMap(({ members }) => members), ...outside]
     remember(all)
     const max = Math.max(1, ...[...history.values()].flat())
     const sizes = views.map(({ id, members }) => \`\${members.length} member\${members.length === 1 ? '' : 's'} in view \${id}\`)
+    if (silent.size > 0) sizes.push(\`no answer from \${silent.size}\`)
     const reports = all.flatMap(({ report }) => report ?? [])
     if (reports.length > 0 && reports.every(({ sealed }) => sealed)) sizes.push('encrypted')
     if (health) sizes.push('Byzantine')
-    const notices = [...alerts.map(alertNotice), ...waits.map(notice)]
-    if (views.length > 1) notices.push(element('p', {}, 'The group is partitioned. Its sides merge when they can reach each other.'))
+    const isRepeated = ({ members }) => standstill && members.every(name => silent.has(name))
+    const notices = [...alerts.map(alertNotice), ...waits.filter(wait => !isRepeated(wait)).map(notice)]
+    if (all.length + alerts.length === 0) notices.push(alertNotice(NOBODY))
+    if (views.length > 1) notices.push(alertNotice(PARTITION))
+    if (outside.length > 0 && !standstill && !health) notices.push(outsideNotice(outside))
     if (health) notices.push(healthNotice(health))
-    if (notices.length === 0 && all.length > 0) notices.push(element('small', {}, 'No member holds up the group.'))
+    if (notices.length === 0) notices.push(element('small', {}, 'No member holds up the group.'))
     const tables = [...views.map(({ members }) => members), outside].filter(({ length }) => length > 0)
-    document.title = waits.length > 0 ? \`\${group} waits for \${list.format(waits[0].members)}\` : group
-    if (waits.length === 0 && (alerts.length > 0 || health?.faultsLeft < health?.faultsMax)) document.title = \`\${group} is degraded\`
-    at('group').textContent = group
+    document.title = titleOf(overview, standstill, all.length > 0, notices.some(({ className }) => className === 'wait'))
+    document.body.className = ''
+    at('group').textContent = groupName = group
     at('summary').textContent = all.length > 0 ? [...sizes, 'rates per second'].join(', ') : 'no member answers'
-    at('notice').replaceChildren(...notices)
+    fill('notice', notices)
     at('views').replaceChildren(...tables.map(members => table(members, max)))
-    showPast(overview.history)
+    showPast(overview.history, overview.outages)
   }
 
-  function connect() {
-    const events = new EventSource('events')
-    events.onmessage = ({ data }) => {
-      document.body.className = ''
-      show(JSON.parse(data))
+  /** For each state without an overview: the start of the title, and the notice. */
+  const ABSENCES = {
+    joining: ['Waiting to join', 'This member has not joined the group yet.'],
+    failed: ['Could not join', 'This member could not join the group.'],
+    left: ['Has left', 'This member has left the group.'],
+    lost: ['No connection', 'This page has no connection to its server.'],
+  }
+  let groupName
+
+  /** Removes all that tells of the group's health, because it is no longer known. */
+  function showAbsence({ state, group = groupName, details }) {
+    const [title, text] = ABSENCES[state]
+    groupName = group
+    history.clear()
+    document.title = \`\${title}: \${group ?? 'tutti'}\`
+    document.body.className = 'stale'
+    at('group').textContent = group ?? 'tutti'
+    at('summary').textContent = 'state unknown'
+    fill('notice', [element('div', { className: 'wait' }, element('p', {}, text), element('small', {}, ...withCode(details)))])
+    at('views').replaceChildren()
+  }
+
+  /** The server sends an overview about once a second. A stalled server or a dead link keeps the connection open. */
+  const SILENT_MS = 4000
+  const RETRY_MS = 1000
+  /** When the last overview arrived. */
+  let shownAtMs
+  /** The gap that has not ended yet. */
+  let gap
+
+  /** Shows overviews until the connection ends or falls silent. Resolves with the server's reason, if it gives one. */
+  async function listen() {
+    const stop = new AbortController()
+    let heardAtMs, deadline
+    const expectMore = () => {
+      heardAtMs = Date.now()
+      clearTimeout(deadline)
+      deadline = setTimeout(() => stop.abort(), SILENT_MS)
     }
-    events.onerror = () => {
-      document.body.className = 'stale'
-      at('summary').textContent = 'no connection, trying again'
-      // The browser does not repeat a request that was answered with an error.
-      if (events.readyState === EventSource.CLOSED) globalThis.setTimeout(connect, 2000)
+    // Timers stand still while the tab or the computer sleeps, but the time of day does not.
+    const check = () => Date.now() - heardAtMs > SILENT_MS && stop.abort()
+    const checks = setInterval(check, 250)
+    document.addEventListener('visibilitychange', check, { signal: stop.signal })
+    expectMore()
+    try {
+      // A request must not inherit a password from the page's URL.
+      const url = new URL('events', location.origin + location.pathname)
+      const response = await fetch(url, { signal: stop.signal, cache: 'no-store', headers: { accept: 'text/event-stream' } })
+      // A proxy may answer in the server's place.
+      if (!response.ok) return await response.json().then(absence => (Object.hasOwn(ABSENCES, absence.state) ? absence : undefined))
+      const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
+      for (let rest = ''; ; ) {
+        const { value, done } = await reader.read()
+        check()
+        if (done || stop.signal.aborted) return undefined
+        const events = (rest + value).split('\\n\\n')
+        rest = events.pop()
+        if (events.length === 0) continue
+        const overview = JSON.parse(events.at(-1).slice('data: '.length))
+        expectMore()
+        shownAtMs = heardAtMs
+        if (gap) gaps.push({ ...gap, endMs: shownAtMs })
+        gap = undefined
+        show(overview)
+      }
+    } finally {
+      stop.abort()
+      clearTimeout(deadline)
+      clearInterval(checks)
     }
   }
-  connect()
+
+  async function follow() {
+    for (;;) {
+      const beganAtMs = Date.now()
+      const absence = await listen().catch(() => undefined)
+      const since = shownAtMs === undefined ? '' : \`Its last news is from \${timeText(shownAtMs)}. \`
+      showAbsence(absence ?? { state: 'lost', details: [\`\${since}It keeps trying. Meanwhile, open the page of another member.\`] })
+      // A tab that has only slept connects again at once.
+      if (shownAtMs >= beganAtMs && Date.now() - beganAtMs > RETRY_MS) continue
+      if (shownAtMs !== undefined) gap ??= { atMs: shownAtMs, text: 'this page had no news from its server', isStall: true }
+      await new Promise(resolve => setTimeout(resolve, RETRY_MS))
+    }
+  }
+  follow()
 </script>
 </html>
 `

@@ -55,6 +55,8 @@ export function beginEvents(response: ServerResponse): void {
     ...HEADERS,
     'cache-control': 'no-cache, no-transform',
     'content-type': 'text/event-stream',
+    // Otherwise nginx collects the events, and the page takes the pauses for a lost connection.
+    'x-accel-buffering': 'no',
   })
   response.flushHeaders()
 }

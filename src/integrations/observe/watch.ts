@@ -17,6 +17,11 @@ export interface Surveyed {
 const SURVEY_MS = 1_100
 /** How long the answers may take. */
 const ANSWER_MS = 200
+/**
+ * A timer of about a second that takes this long shows that the process has stalled, or its host has slept.
+ * @internal
+ */
+export const STALL_MS = 4_000
 
 /**
  * Surveys a group about once a second, and calls the listener with each overview.
@@ -35,11 +40,18 @@ export function watchInto(
 ): () => void {
   const add = (report: MemberReport) => reports.add(report)
   let answers: NodeJS.Timeout | undefined
+  let beganAtMs = Date.now()
   const survey = () => {
+    // What this process knows right after a stall is as old as the stall, so that survey gives no overview.
+    const beforeMs = beganAtMs
+    beganAtMs = Date.now()
     reports.begin()
     const own = group.survey()
     if (own) reports.add(own)
-    answers = setTimeout(() => listener(reports.end()), ANSWER_MS)
+    answers = setTimeout(() => {
+      const overview = reports.end()
+      if (Date.now() - beforeMs < STALL_MS) listener(overview)
+    }, ANSWER_MS)
   }
   group.on('report', add)
   const surveys = setInterval(survey, SURVEY_MS)

@@ -44,12 +44,11 @@ test('a server that is cut off is silent at once, and then an absent seat until 
 })
 
 test('a lone server has no quorum', { tags: 'slow' }, async () => {
-  const { sim, look } = await start(SEATED)
+  const { sim, look, reports } = await start(SEATED)
   sim.partition(['a'], ['b', 'c'])
-  expect(await look(5_000)).toEqual([
-    'No member that answers has a quorum.',
-    'No answer from b, c.',
-    '2 of 3 seats are absent: b, c.',
+  expect(await look(5_000)).toEqual(['No member that answers has a quorum. No answer from b, c.'])
+  expect(reports.overview.alerts).toMatchObject([
+    { reason: 'no-quorum', members: ['b', 'c'], remedy: expect.stringMatching(/run: tutti reform orders$/) },
   ])
 })
 
@@ -106,5 +105,5 @@ test('a member without a view shows that in its metrics and to an observer', { t
   sim.heal()
   await sim.run(5_000)
   expect(metrics).toContain('tutti_has_view{group="orders"} 0')
-  expect(textsOf(reports)).toContain('No member that answers has a view.')
+  expect(textsOf(reports)).toEqual([expect.stringContaining('No member that answers has a view.')])
 })

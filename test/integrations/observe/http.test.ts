@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type RequestListener, type Server, 
 import { createRequire } from 'node:module'
 import type { AddressInfo } from 'node:net'
 import type { Group, View } from 'tutti'
-import { observe } from 'tutti/observe'
+import { observe, observePage } from 'tutti/observe'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { membersOf, newWorld } from '../../setup/world.js'
 
@@ -86,8 +86,16 @@ describe('a member that is not in the group', () => {
     await Promise.resolve()
     expect(await health()).toBe('ok\n')
     await sim.until(a.leave())
-    const answer = await get('/')
+    const answer = await get('/healthz')
     expect([answer.status, await answer.text()]).toEqual([503, 'this member has left the group\n'])
+  })
+
+  test('is not healthy if it has left before it is observed', async () => {
+    const [a] = await membersOf(sim, ['a'])
+    await sim.until(a.leave())
+    const [get, getPage] = [await serve(observe(a)), await serve(observePage(a))]
+    const answers = await Promise.all([get('/view'), get('/metrics'), get('/events'), getPage('/events')])
+    expect(answers.map(({ status }) => status)).toEqual([503, 503, 503, 503])
   })
 
   test('reports why it could not join', async () => {

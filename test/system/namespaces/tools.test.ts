@@ -61,7 +61,7 @@ describe.runIf(whyNoNamespaces() === undefined)('on three hosts (root)', () => {
     await top.shows(healthy)
 
     setPorts('down', 0, 1, 2)
-    await top.shows(/No member that answers has a quorum.*absent: b, c/s)
+    await top.shows(/No member that answers has a quorum\. No answer from b, c\./)
     setPorts('up', 0, 1, 2)
     await top.shows(healthy)
 
