@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { extname } from 'node:path'
+import type { Duplex } from 'node:stream'
 import { distFile } from '../base/package-files.js'
 import { isAddress } from './host-header.js'
 
@@ -19,6 +20,8 @@ const HEADERS = new Map([
   ['content-security-policy', "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"],
 ])
 const CONNECTIONS_MAX = 512
+/** The distance between the ports that a command tries. The ports in between belong to other commands. */
+export const PORT_STEP = 10
 
 /**
  * Serves a page of the package. There is no authentication. Two rules keep other web sites from using it through a
@@ -26,7 +29,7 @@ const CONNECTIONS_MAX = 512
  *
  * - The page must be opened by an IP address or as `localhost`. A site that lets its own name point to this address
  *   (DNS rebinding) is refused.
- * - Only POST requests have an effect, and only if their `Origin` is this page.
+ * - Only POST requests and WebSockets have an effect, and only if their `Origin` is this page.
  */
 export abstract class PageServer {
   readonly #server = createServer({ requestTimeout: 20_000 }, (request, response) => this.#serve(request, response))
@@ -41,13 +44,16 @@ export abstract class PageServer {
     }
   }
 
-  /** Resolves with the port. Without `port`, that is `preferredPort`, or a free one if it is taken. */
-  async listen(host: string, port: number | undefined, preferredPort = 0): Promise<number> {
+  /**
+   * Resolves with the port. Without `port`, that is the first free one of a fixed series that begins at
+   * `preferredPort`. So a command that is restarted beside others returns to the address that its pages know.
+   */
+  async listen(host: string, port: number | undefined, preferredPort: number): Promise<number> {
     try {
       await once(this.#server.listen(port ?? preferredPort, host), 'listening')
     } catch (error) {
       if (port !== undefined || (error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error
-      return this.listen(host, 0)
+      return this.listen(host, undefined, preferredPort + PORT_STEP)
     }
     // Later errors concern single connections, for example if the process has too many open files.
     this.#server.on('error', error => console.error(error.message))
@@ -62,20 +68,33 @@ export abstract class PageServer {
   /** Answers a POST request of the page. A rejection closes the connection. */
   protected abstract post(path: string, request: IncomingMessage, response: ServerResponse): Promise<void>
 
+  /** Passes on the page's requests for a WebSocket. `close` does not end their connections. */
+  protected acceptUpgrades(accept: (request: IncomingMessage, socket: Duplex, head: Buffer) => void): void {
+    this.#server.on('upgrade', (request, socket, head) => {
+      if (isByAddress(request) && !isForeign(request)) return accept(request, socket, head)
+      socket.on('error', () => socket.destroy())
+      socket.end('HTTP/1.1 403 Forbidden\r\nconnection: close\r\n\r\n', () => socket.destroy())
+    })
+  }
+
   #serve(request: IncomingMessage, response: ServerResponse): void {
-    const { method, url = '', headers } = request
+    const { method, url = '' } = request
     const [path] = url.split('?')
     const file = this.#files.get(path)
     const isRead = method === 'GET' || method === 'HEAD'
     response.setHeaders(HEADERS).on('error', () => response.destroy())
-    if (!isAddress(headers.host)) reply(response, 403, 'Open this page by its IP address.\n')
+    if (!isByAddress(request)) reply(response, 403, 'Open this page by its IP address.\n')
     else if (isRead && file !== undefined) reply(response, 200, file.body, file.type)
     else if (isRead) reply(response, 404, 'There is no such page.\n')
     else if (method !== 'POST') reply(response, 405, 'Use GET or POST.\n')
-    else if (headers.origin !== `http://${headers.host}`) reply(response, 403, 'Only the page itself may post.\n')
+    else if (isForeign(request)) reply(response, 403, 'Only the page itself may post.\n')
     else this.post(path, request, response).catch(() => response.destroy())
   }
 }
+
+const isByAddress = ({ headers }: IncomingMessage): boolean => isAddress(headers.host)
+
+const isForeign = ({ headers }: IncomingMessage): boolean => headers.origin !== `http://${headers.host}`
 
 export function reply(response: ServerResponse, status: number, body: string | Buffer = '', type = 'text/plain'): void {
   response.writeHead(status, { 'content-type': `${type}; charset=utf-8` }).end(body)

@@ -14,6 +14,7 @@ import {
   type LineStyle,
   lacks,
   merge,
+  type PageNumbers,
   type Update,
 } from './drawing.js'
 
@@ -34,7 +35,7 @@ export interface Person {
 
 /** News for the pages of this member. */
 export type News =
-  | { readonly drawing: { readonly strokes: Drawing['strokes']; readonly numbers: readonly [string, number][] } }
+  | { readonly drawing: { readonly strokes: Drawing['strokes']; readonly numbers: PageNumbers } }
   | { readonly update: Update }
   | { readonly live: Live }
   /** The members of the group, with their open pages. */
@@ -45,7 +46,7 @@ export type News =
   /** The members that changes are waiting for, or null if nothing waits. */
   | { readonly waiting: readonly string[] | null }
 
-/** An update of one page, or the drawing of members that were separated from the others. */
+/** An update of one page, or a drawing: that of members that were separated from the others, or a cleared one. */
 type BoardChange = Update | { readonly merge: Drawing }
 
 /** The maximum number of open pages at one member. */
@@ -74,7 +75,7 @@ export class Board extends EventEmitter<{ news: [news: News] }> {
   static async open(group: Group): Promise<Board> {
     const replica = await group.replicate<Drawing, BoardChange>('drawing', {
       expendable: true,
-      initial: emptyDrawing,
+      initial: () => emptyDrawing(),
       apply(drawing, change) {
         if (isUpdate(change)) apply(drawing, change)
         else if (isDrawing(change?.merge)) merge(drawing, change.merge)
@@ -99,6 +100,10 @@ export class Board extends EventEmitter<{ news: [news: News] }> {
     this.#announce()
   }
 
+  get groupName(): string {
+    return this.#channel.group.name
+  }
+
   /** Everything that a new page needs. */
   get news(): readonly News[] {
     return [this.#members, this.#whole, { waiting: this.#waiting }]
@@ -116,6 +121,11 @@ export class Board extends EventEmitter<{ news: [news: News] }> {
       if (has(this.#replica.state, update)) return true
     }
     return false
+  }
+
+  /** Removes the strokes up to these numbers. If it rejects, call it again. */
+  async clear(seen: PageNumbers): Promise<void> {
+    await this.#replica.send({ merge: emptyDrawing(seen) })
   }
 
   /** Shows part of a stroke to the others at once. Losing it is harmless, because the whole stroke follows. */
@@ -141,9 +151,9 @@ export class Board extends EventEmitter<{ news: [news: News] }> {
   }
 
   get #members(): News {
-    const { group, view } = this.#channel
+    const { view } = this.#channel
     const members = view.members.map(({ name, incarnation }) => ({ name, people: this.#people.get(incarnation) ?? [] }))
-    return { group: group.name, members }
+    return { group: this.groupName, members }
   }
 
   #publish(news: News): void {

@@ -4,6 +4,7 @@ import { type Group, join, TuttiError } from 'tutti'
 import { type ClientFlags, clientOption, joinOptionsWithClient } from '../client-option.js'
 import { addMemberOptions, faultsOption, openByDefault, partitionOptionsOf, wholeNumber } from '../member-options.js'
 import { onOutputError } from '../output.js'
+import { PORT_STEP } from '../page-server.js'
 import { printable, styler } from '../terminal.js'
 import { Board, NAME_CHARS_MAX } from './board.js'
 import { DrawSite } from './site.js'
@@ -16,6 +17,7 @@ interface DrawFlags extends ClientFlags {
 
 /** The preferred port. A browser keeps the settings of a page only while the port stays the same. */
 const HTTP_PORT = 7475
+const HTTP_PORTS = `${HTTP_PORT}, ${HTTP_PORT + PORT_STEP}, ...`
 const PORT_MAX = 65_535
 const EVERY_ADDRESS: readonly string[] = ['0.0.0.0', '::']
 const LOOPBACK = /^(127\.|::1$|localhost$)/
@@ -37,7 +39,7 @@ page too. There is no password: everyone who can reach the page can draw.`,
   return addMemberOptions(command)
     .addOption(clientOption())
     .option('--listen <address>', 'local address to serve the page on', '127.0.0.1')
-    .option('--http-port <port>', `port of the page (default: ${HTTP_PORT}, or a free one)`, wholeNumber)
+    .option('--http-port <port>', `port of the page (default: the first free one of ${HTTP_PORTS})`, wholeNumber)
     .addOption(faultsOption())
     .action(draw)
 }

@@ -6,6 +6,9 @@
  * if it does not know whether the first attempt has arrived (Ongaro, *Consensus*, 2014, section 6.3). The numbers also
  * show which strokes another drawing has never had, so two drawings that have diverged can be merged (Bieniusa et al.,
  * *An Optimized Conflict-free Replicated Set*, 2012).
+ *
+ * To clear the drawing, a page merges an empty one that has the numbers that the page has seen. That removes the
+ * strokes that its user was looking at and no others, however late it arrives.
  */
 
 /** Size of the paper. Coordinates and widths are whole numbers in this unit. */
@@ -40,7 +43,10 @@ export interface Stroke extends LineStyle {
   readonly n: number
 }
 
-/** A stroke, the removal of the page's own stroke with that number, or the removal of all strokes. */
+/**
+ * A stroke, or the removal of the page's own stroke with that number. Only members of release 0.10.0 send `clear`,
+ * which removes all strokes.
+ */
 export type DrawingChange = LineStyle | { readonly undo: number } | { readonly clear: true }
 
 /** Consecutive changes of one page. */
@@ -58,7 +64,11 @@ export interface Drawing {
   readonly numbers: Map<string, number>
 }
 
-export const emptyDrawing = (): Drawing => ({ strokes: [], numbers: new Map() })
+/** The entries of `Drawing.numbers`, as JSON carries them. */
+export type PageNumbers = readonly (readonly [by: string, n: number])[]
+
+/** @param numbers  the changes that the drawing has had */
+export const emptyDrawing = (numbers: PageNumbers = []): Drawing => ({ strokes: [], numbers: new Map(numbers) })
 
 /**
  * Applies those changes of an update that the drawing does not have yet. It applies none if the drawing lacks an
@@ -138,10 +148,16 @@ function isChange(value: unknown): value is DrawingChange {
 /** Whether a value from another member is a drawing. */
 export function isDrawing(value: unknown): value is Drawing {
   if (!isRecord(value) || !Array.isArray(value.strokes) || !(value.numbers instanceof Map)) return false
-  const isNumber = (n: unknown) => isWhole(n, 1, Number.MAX_SAFE_INTEGER)
   const isStroke = (stroke: unknown) => isRecord(stroke) && isId(stroke.by) && isNumber(stroke.n) && isLine(stroke)
-  return value.strokes.every(isStroke) && [...value.numbers].every(([by, n]) => isId(by) && isNumber(n))
+  return value.strokes.every(isStroke) && isPageNumbers([...value.numbers])
 }
+
+/** Whether a value from the network has the numbers of a drawing. */
+export function isPageNumbers(value: unknown): value is PageNumbers {
+  return Array.isArray(value) && value.every(entry => Array.isArray(entry) && isId(entry[0]) && isNumber(entry[1]))
+}
+
+const isNumber = (value: unknown): boolean => isWhole(value, 1, Number.MAX_SAFE_INTEGER)
 
 /** Whether a value has the look of a stroke. It may have no points yet. */
 export function isLine(value: Record<string, unknown>): value is Record<string, unknown> & LineStyle {

@@ -119,6 +119,25 @@ test('both sides of a cut network draw on, and what each has removed stays remov
   await haveAll(desks, [1, 2, 4, 5, 6, 7])
 })
 
+test('a clear on one side of a cut removes only the strokes that its page has seen', async () => {
+  const desks = [await Desk.open('ann'), await Desk.open('ben'), await Desk.open('cem')]
+  const [ann, ben, cem] = desks
+  await ann.draw(1, 2)
+  await ben.draw(3)
+  const heal = sim.partition(['ann', 'ben'], ['cem'])
+  await ben.draw(4)
+  const seen = [
+    [ann.id, 1],
+    [ben.id, 1],
+    [cem.id, 1],
+  ] as const
+  const clear = (): Promise<void> => cem.board.clear(seen).catch(clear)
+  await sim.until(clear())
+  expect(cem.drawn).toEqual([2])
+  heal()
+  await haveAll(desks, [2, 4])
+})
+
 test('strokes under way reach the other pages, and malformed messages change nothing', { tags: 'slow' }, async () => {
   const [ann, ben] = [await Desk.open('ann'), await Desk.open('ben')]
   await ann.draw(1)

@@ -3,10 +3,12 @@ import { type IncomingMessage, request } from 'node:http'
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import type { WebSocket } from 'ws'
 import { PEOPLE_MAX } from '../../../src/cli/draw/board.js'
+import { LIMITS, PAPER } from '../../../src/cli/draw/drawing.js'
 import { isAddress } from '../../../src/cli/host-header.js'
 import { ownGroup } from '../pipe-process.js'
-import { killAll, Whiteboard } from './whiteboard.js'
+import { killAll, pageId, Whiteboard } from './whiteboard.js'
 
 /** Requests from other web sites, and malformed ones, to a real process. */
 
@@ -14,61 +16,88 @@ let port: number
 let whiteboard: Whiteboard
 beforeAll(async () => {
   whiteboard = await Whiteboard.start('ann', [...ownGroup(), '--http-port', '0'])
-  port = Number(new URL(whiteboard.url).port)
+  port = Number(whiteboard.port)
 })
 afterAll(killAll)
 
-interface Sent {
-  readonly method?: string
-  readonly path?: string
-  /** Default: this page. */
-  readonly host?: string
-  readonly origin?: string
-  readonly body?: string
-}
-
-/** Sends a request as the page does, except for the given parts. */
-async function send({ method = 'POST', path = '/changes', host = `127.0.0.1:${port}`, ...more }: Sent) {
-  const { origin = `http://${host}`, body = '' } = more
-  const headers = { host, ...(origin === '' ? {} : { origin }) }
-  const sending = request({ host: '127.0.0.1', port, path, method, headers, agent: false }).end(body)
-  const [response] = (await once(sending, 'response')) as [IncomingMessage]
+async function send(method: string, path: string, host = `127.0.0.1:${port}`): Promise<IncomingMessage> {
+  const headers = { host, origin: `http://${host}` }
+  const [response] = await once(
+    request({ host: '127.0.0.1', port, path, method, headers, agent: false }).end(),
+    'response',
+  )
   return response
 }
 
-const page = (n: number) => n.toString(16).padStart(16, '0')
-const clear = JSON.stringify({ by: page(1), first: 1, changes: [{ clear: true }] })
-const person = JSON.stringify({ id: page(1), name: 'ann' })
+/** Sends a request as a new page, and resolves with the answer, or with the code that has closed the connection. */
+async function ask(number: number, message: string | object): Promise<string | number> {
+  const socket = whiteboard.connect(number, 'ann')
+  await once(socket, 'open')
+  const { promise, resolve } = Promise.withResolvers<string | number>()
+  socket.on('close', resolve).on('error', () => {})
+  socket.on('message', data => {
+    const answer = /"answer":"(\w+)"/.exec(String(data))
+    if (answer) resolve(answer[1])
+  })
+  socket.send(typeof message === 'string' ? message : JSON.stringify(message))
+  return promise.finally(() => socket.terminate())
+}
+
+const dot = { colour: 1, width: 20, points: [5, 5] }
 
 test('the page and its changes are accepted', async () => {
-  const index = await send({ method: 'GET', path: '/', origin: '' })
+  const index = await send('GET', '/')
   expect(await text(index)).toContain('<title>Whiteboard</title>')
   expect(index.headers['content-security-policy']).toContain("frame-ancestors 'none'")
-  expect((await send({ body: clear })).statusCode).toBe(204)
+  expect(await ask(1, { update: { by: pageId(1), first: 1, changes: [dot] } })).toBe('done')
+  expect(await ask(1, { update: { by: pageId(1), first: 3, changes: [dot] } })).toBe('gap')
+  expect(await ask(1, { clear: [[pageId(1), 2]] })).toBe('done')
+})
+
+test('the largest update is accepted', { tags: 'slow' }, async () => {
+  const points = Array(LIMITS.pointsOfStroke).fill([PAPER.width, PAPER.height]).flat()
+  const changes = Array(LIMITS.changes).fill({ ...dot, points })
+  expect(await ask(2, { update: { by: pageId(2), first: 1, changes } })).toBe('done')
+  expect(await ask(2, { clear: [[pageId(2), LIMITS.changes + 1]] })).toBe('done')
 })
 
 describe('a request is refused', () => {
-  const cases: [string, number, Sent][] = [
-    ['from a site whose name points here', 403, { method: 'GET', path: '/', host: 'evil.example' }],
-    ['from a site whose name points here, as a change', 403, { host: 'evil.example', body: clear }],
-    ['from another site', 403, { origin: 'http://evil.example', body: clear }],
-    ['from another port of this machine', 403, { origin: 'http://127.0.0.1:1', body: clear }],
-    ['from a file', 403, { origin: 'null', body: clear }],
-    ['without an origin', 403, { origin: '', body: clear }],
-    ['if it would open a stream with GET', 404, { method: 'GET', path: '/events' }],
-    ['for a file outside the page', 404, { method: 'GET', path: '/../site.js' }],
-    ['with another method', 405, { method: 'PUT' }],
-    ['without JSON', 400, { body: '{' }],
-    ['without a change', 400, { body: '{}' }],
-    ['with the body of another path', 400, { path: '/events', body: clear }],
-    ['for a path that does not exist', 400, { path: '/other', body: clear }],
-  ]
-  test.each(cases)('%s', async (_why, status, sent) => {
-    expect((await send(sent)).statusCode).toBe(status)
+  test.each([
+    ['from a site whose name points here', 403, 'GET', '/', 'evil.example'],
+    ['for a file outside the page', 404, 'GET', '/../site.js', undefined],
+    ['with another method', 405, 'PUT', '/', undefined],
+    ['for a call that does not exist', 404, 'POST', '/other', undefined],
+  ])('%s', async (_why, status, method, path, host) => {
+    expect((await send(method, path, host)).statusCode).toBe(status)
   })
 
-  test('with a body that is too long', { tags: 'slow' }, async () => {
-    await expect(send({ body: 'x'.repeat(8_000_000) })).rejects.toThrow()
+  test.each<[string, Record<string, string>]>([
+    ['a site whose name points here', { host: 'evil.example', origin: 'http://evil.example' }],
+    ['another site', { origin: 'http://evil.example' }],
+    ['another port of this machine', { origin: 'http://127.0.0.1:1' }],
+    ['a file', { origin: 'null' }],
+    ['no origin', {}],
+  ])('for a WebSocket from %s', async (_why, headers) => {
+    await expect(once(whiteboard.connect(1, 'ann', headers), 'open')).rejects.toThrow('403')
+  })
+
+  test('with a name that is too long', async () => {
+    expect((await once(whiteboard.connect(1, 'a'.repeat(41)), 'close'))[0]).toBe(1008)
+  })
+
+  test.each([
+    '{',
+    'null',
+    '{}',
+    '{"update":{}}',
+    '{"live":7}',
+    '{"clear":true}',
+    '{"clear":[7]}',
+    '{"clear":[["a",1]]}',
+  ])('with the message %s', async message => expect(await ask(1, message)).toBe(1008))
+
+  test('with a message that is too long', { tags: 'slow' }, async () => {
+    expect(await ask(1, 'x'.repeat(8_000_000))).toBeOneOf([1006, 1009])
   })
 })
 
@@ -78,14 +107,13 @@ test('malformed HTTP, and more pages than allowed, leave the process as it is', 
     await once(socket, 'connect')
     socket.end(bytes)
   }
-  const streams: IncomingMessage[] = []
-  for (let n = 1; n <= PEOPLE_MAX + 1; n++) {
-    const body = JSON.stringify({ id: page(n), name: `person ${n}` })
-    streams.push(await send({ path: '/events', body }))
+  const sockets: WebSocket[] = []
+  for (let n = 1; n <= PEOPLE_MAX; n++) {
+    sockets.push(whiteboard.connect(n, `person ${n}`))
+    await once(sockets.at(-1)!, 'message')
   }
-  expect(streams.map(({ statusCode }) => statusCode)).toEqual([...Array(PEOPLE_MAX).fill(200), 503])
-  for (const stream of streams) stream.destroy()
-  await expect.poll(async () => (await send({ path: '/events', body: person })).statusCode).toBe(200)
+  const [, reason] = await once(whiteboard.connect(PEOPLE_MAX + 1, 'late'), 'close')
+  expect(String(reason)).toBe('full')
   expect(await whiteboard.end('SIGTERM')).toBe(0)
 })
 

@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
+import { WebSocket } from 'ws'
 
 const MAIN = fileURLToPath(new URL('../../../dist/src/cli/main.js', import.meta.url))
 const running = new Set<ChildProcess>()
@@ -9,6 +10,8 @@ const running = new Set<ChildProcess>()
 export function killAll(): void {
   for (const child of running) child.kill('SIGKILL')
 }
+
+export const pageId = (number: number): string => number.toString(16).padStart(16, '0')
 
 /** A `tutti draw` process. */
 export class Whiteboard {
@@ -22,11 +25,14 @@ export class Whiteboard {
     this.url = /http:\S+/.exec(output)![0]
   }
 
-  /** Resolves when the page can be opened. @param args  the group, and options */
-  static async start(name: string, args: readonly string[]): Promise<Whiteboard> {
-    const child = spawn(process.execPath, [MAIN, 'draw', ...args, '--name', name], {
-      stdio: ['ignore', 'pipe', 'pipe'],
-    })
+  /**
+   * Resolves when the page can be opened.
+   * @param args  the group, and options
+   * @param launcher  what starts a command in a network namespace
+   */
+  static async start(name: string, args: readonly string[], launcher: readonly string[] = []): Promise<Whiteboard> {
+    const [program, ...rest] = [...launcher, process.execPath, MAIN, 'draw', ...args, '--name', name]
+    const child = spawn(program, rest, { stdio: ['ignore', 'pipe', 'pipe'] })
     running.add(child)
     child.once('close', () => running.delete(child))
     let [output, errors] = ['', '']
@@ -40,6 +46,20 @@ export class Whiteboard {
       return new Whiteboard(child, output)
     }
     throw new Error(`tutti draw has ended: ${errors}`)
+  }
+
+  get port(): string {
+    return new URL(this.url).port
+  }
+
+  /** Connects as the page with this number does, without a browser. */
+  connect(number: number, name: string, headers: Record<string, string> = { origin: this.url }): WebSocket {
+    const query = new URLSearchParams({ id: pageId(number), name })
+    return new WebSocket(`ws://127.0.0.1:${this.port}/board?${query}`, { headers })
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.#child.kill(signal)
   }
 
   /** Returns the exit code; null if the signal has ended the process. */

@@ -34,8 +34,15 @@ export const diagramMutants = [
   {
     name: 'diagram: the page is served under any name',
     file: 'src/cli/page-server.ts',
-    find: '!isAddress(headers.host)',
-    replace: 'false',
+    find: 'isAddress(headers.host)',
+    replace: 'true',
     tests: COMMAND,
+  },
+  {
+    name: 'whiteboard: another site can open a WebSocket',
+    file: 'src/cli/page-server.ts',
+    find: 'isByAddress(request) && !isForeign(request)',
+    replace: 'isByAddress(request)',
+    tests: ['test/cli/draw/site.test.ts'],
   },
 ]

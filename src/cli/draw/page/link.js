@@ -1,8 +1,7 @@
-import { apply, emptyDrawing, LIMITS } from './drawing.js'
+import { Connection } from './connection.js'
+import { apply, emptyDrawing, LIMITS, merge } from './drawing.js'
 
 const RETRY_MS = 1_000
-/** The command sends something every five seconds. */
-const SILENCE_MS_MAX = 12_000
 
 const sleep = ms => new Promise(resolve => setTimeout(resolve, ms))
 
@@ -20,19 +19,17 @@ export class BoardLink {
   live = new Map()
   /** The members, with the people at each. */
   members = []
-  group = ''
+  group
   /** The names of the members that changes are waiting for, or null if nothing waits. */
   waiting = null
-  isOpen = true
-  /** Changes that are not part of the drawing yet. */
+  /** Changes that are not part of the drawing yet: those of an update, or `{ seen }`, which clears the drawing. */
   #pending
   /** Number of the last change before the pending ones. */
   #done
-  /** Number of the last change that was sent. */
-  #sent
+  /** Strokes from before `#renew` that this page removes whenever a merge brings them back, as `{ by, n }`. */
+  #withdrawn
   #isSending = false
-  #isShowing = false
-  #connection = new AbortController()
+  #connection
   #changed
 
   /** @param changed  called after each change of the fields */
@@ -41,14 +38,37 @@ export class BoardLink {
     const kept = JSON.parse(sessionStorage.getItem('page') ?? '{}')
     addEventListener('pageshow', () => sessionStorage.removeItem('page'))
     addEventListener('pagehide', () => {
-      sessionStorage.setItem('page', JSON.stringify({ id: this.id, done: this.#done, pending: this.#pending }))
+      const { id, group } = this
+      const page = { id, group, done: this.#done, pending: this.#pending, withdrawn: this.#withdrawn }
+      sessionStorage.setItem('page', JSON.stringify(page))
     })
     this.id = kept.id ?? newId()
-    this.#done = this.#sent = kept.done ?? 0
+    this.group = kept.group ?? ''
+    this.#done = kept.done ?? 0
     this.#pending = kept.pending ?? []
+    this.#withdrawn = kept.withdrawn ?? []
     this.name = name
     this.#changed = changed
-    this.#run()
+    this.#connection = new Connection({
+      // The command may have been restarted with another group, which must not get the changes meant for this one.
+      greeting: () => ({ id: this.id, name: this.name, group: this.hasPending ? this.group : '' }),
+      receive: news => this.#receive(news),
+      changed: () => {
+        // This page will not learn how those strokes end.
+        if (this.state !== 'open') this.live.clear()
+        this.#send()
+        changed()
+      },
+    })
+  }
+
+  /** See `Connection.state`. */
+  get state() {
+    return this.#connection.state
+  }
+
+  get hasPending() {
+    return this.#pending.length > 0
   }
 
   /** Number of the next change. */
@@ -61,7 +81,11 @@ export class BoardLink {
     if (this.#pending.length === 0) return [this.drawing.strokes, []]
     const { strokes, numbers } = this.drawing
     const preview = { strokes: [...strokes], numbers: new Map(numbers).set(this.id, this.#done) }
-    apply(preview, { by: this.id, first: this.#done + 1, changes: this.#pending })
+    for (const [i, change] of this.#pending.entries()) {
+      const n = this.#done + i + 1
+      if (change.seen) merge(preview, emptyDrawing([...change.seen, [this.id, n]]))
+      else apply(preview, { by: this.id, first: n, changes: [change] })
+    }
     const isPending = ({ by, n }) => by === this.id && n > this.#done
     const at = preview.strokes.findIndex(isPending)
     return at < 0 ? [preview.strokes, []] : [preview.strokes.slice(0, at), preview.strokes.slice(at)]
@@ -69,7 +93,7 @@ export class BoardLink {
 
   rename(name) {
     this.name = name
-    this.#connection.abort()
+    this.#connection.restart()
   }
 
   change(change) {
@@ -78,62 +102,32 @@ export class BoardLink {
     this.#send()
   }
 
+  /** Removes the strokes that this page shows now. */
+  clear() {
+    this.change({ seen: [...new Map(this.drawing.numbers).set(this.id, this.next)] })
+  }
+
   /** Shows the others what has changed in a stroke that is being drawn. */
-  async show(stroke) {
-    if (this.#isShowing) return
-    this.#isShowing = true
-    const { colour, width, points } = stroke
-    const n = this.next
-    while (stroke.shown !== points.length && n === this.next && this.isOpen) {
-      // An abandoned stroke has no points.
-      const at = points.length === 0 ? 0 : stroke.shown
-      const part = points.slice(at)
-      await post('/live', { by: this.id, n, at, colour, width, points: part })
-      stroke.shown = at + part.length
-    }
-    this.#isShowing = false
-  }
-
-  async #run() {
-    for (;;) {
-      this.isOpen = await this.#connect()
-      this.#changed()
-      await sleep(this.isOpen ? 100 : RETRY_MS)
-    }
-  }
-
-  /** Receives news until the connection ends. Returns false if it could not connect. */
-  async #connect() {
-    this.#connection = new AbortController()
-    const { signal } = this.#connection
-    const response = await post('/events', { id: this.id, name: this.name }, signal)
-    if (!response?.ok) return false
-    this.isOpen = true
-    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()
-    let rest = ''
-    for (;;) {
-      const silence = setTimeout(() => this.#connection.abort(), SILENCE_MS_MAX)
-      const { done, value } = await reader.read().catch(() => ({ done: true }))
-      clearTimeout(silence)
-      if (done) return true
-      const events = (rest + value).split('\n\n')
-      rest = events.pop()
-      for (const event of events) if (event.startsWith('data: ')) this.#receive(JSON.parse(event.slice(6)))
-      this.#changed()
-    }
+  show(stroke) {
+    const { colour, width, points, shown } = stroke
+    if (shown === points.length) return
+    // An abandoned stroke has no points.
+    const at = points.length === 0 ? 0 : shown
+    const live = { by: this.id, n: this.next, at, colour, width, points: points.slice(at) }
+    if (this.#connection.tell({ live })) stroke.shown = points.length
   }
 
   #receive(news) {
     if (news.live) this.#grow(news.live)
     if (news.update) apply(this.drawing, news.update)
     if (news.drawing) this.drawing = { strokes: news.drawing.strokes, numbers: new Map(news.drawing.numbers) }
-    if (news.drawing || news.update) this.#settle(news.drawing !== undefined)
+    if (news.drawing || news.update) this.#settle()
     if ('waiting' in news) this.waiting = news.waiting
     if (!news.members) return
     if (this.group && this.group !== news.group) {
-      // The command was restarted with another group, which must not get the changes meant for this one.
-      this.#pending = []
-      location.reload()
+      // The user has made a change since the greeting. The command refuses the next greeting.
+      if (this.hasPending) return this.#connection.restart()
+      this.#withdrawn = []
     }
     this.group = news.group
     this.members = news.members
@@ -150,49 +144,62 @@ export class BoardLink {
     this.live.set(key, { ...line, points: [...before, ...points] })
   }
 
-  /**
-   * Drops what has become part of the drawing, and sends the rest.
-   * @param isNew  whether the drawing was replaced, and so may lack changes that were already sent
-   */
-  #settle(isNew) {
+  /** Drops what has become part of the drawing. */
+  #settle() {
     const { numbers } = this.drawing
     for (const [key, { by, n }] of this.live) if (n <= (numbers.get(by) ?? 0)) this.live.delete(key)
     const done = Math.max(this.#done, numbers.get(this.id) ?? 0)
     this.#pending.splice(0, done - this.#done)
     this.#done = done
-    this.#sent = isNew ? done : Math.max(this.#sent, done)
-    this.#send()
   }
 
-  /** Continues as a new page, because no member has survived that knows the earlier changes of this one. */
+  /**
+   * Continues as a new page, because the drawing lacks earlier changes of this one. The members that had them have
+   * ended, or are cut off. Those that are cut off may also have some of the pending strokes, under the old id.
+   */
   #renew() {
+    const [by, done] = [this.id, this.#done]
+    const pending = []
+    /** The new number of each pending stroke, by its old one. */
+    const renumbered = new Map()
+    for (const [i, change] of this.#pending.entries()) {
+      const n = done + i + 1
+      if (change.seen) pending.push(change)
+      else if (change.points) {
+        renumbered.set(n, pending.push(change))
+        this.#withdrawn.push({ by, n })
+      } else if (renumbered.has(change.undo)) pending.push({ undo: renumbered.get(change.undo) })
+      else this.#withdrawn.push({ by, n: change.undo })
+    }
     this.id = newId()
-    this.#done = this.#sent = 0
-    this.#connection.abort()
+    this.#done = 0
+    this.#pending = pending
+    this.#connection.restart()
   }
 
   async #send() {
     if (this.#isSending) return
     this.#isSending = true
-    while (this.isOpen && this.#sent + 1 < this.next) {
-      const first = this.#sent + 1
-      const changes = this.#pending.slice(first - this.#done - 1).slice(0, LIMITS.changes)
-      const response = await post('/changes', { by: this.id, first, changes })
-      if (response?.status === 409) this.#renew()
-      else if (response?.ok) this.#sent = Math.max(this.#sent, first + changes.length - 1)
-      else {
-        this.#sent = this.#done
-        await sleep(RETRY_MS)
-      }
+    for (let request = this.#request; request && this.#connection.isOpen; request = this.#request) {
+      const answer = await this.#connection.ask(request)
+      if (answer === 'gap' && request.update.by === this.id) this.#renew()
+      else if (answer !== 'done') await sleep(RETRY_MS)
     }
     this.#isSending = false
+  }
+
+  /** What the command should do next, if anything. */
+  get #request() {
+    const first = this.#done + 1
+    const clearAt = this.#pending.findIndex(({ seen }) => seen)
+    if (clearAt === 0) return { clear: [...this.#pending[0].seen, [this.id, first]] }
+    const changes = this.#pending.slice(0, clearAt < 0 ? undefined : clearAt).slice(0, LIMITS.changes)
+    if (changes.length > 0) return { update: { by: this.id, first, changes } }
+    const { strokes, numbers } = this.drawing
+    const back = this.#withdrawn.find(({ by, n }) => strokes.some(stroke => stroke.n === n && stroke.by === by))
+    return back && { update: { by: back.by, first: numbers.get(back.by) + 1, changes: [{ undo: back.n }] } }
   }
 }
 
 const newId = () =>
   Array.from(crypto.getRandomValues(new Uint8Array(8)), byte => byte.toString(16).padStart(2, '0')).join('')
-
-/** Returns undefined if the command does not answer. */
-function post(path, content, signal) {
-  return fetch(path, { method: 'POST', body: JSON.stringify(content), signal }).catch(() => undefined)
-}

@@ -1,17 +1,34 @@
 import { LIMITS } from './drawing.js'
 import { BoardLink } from './link.js'
 import { Paper } from './paper.js'
+import { PeopleList } from './people-list.js'
 
 const find = id => document.getElementById(id)
-const [stage, tools, status, people, nameField] = ['stage', 'tools', 'status', 'people', 'name'].map(find)
+const [stage, tools, status, nameField] = ['stage', 'tools', 'status', 'name'].map(find)
 
 /** A second finger within this time starts a pinch, and cancels the stroke of the first. */
 const PINCH_MS = 300
 /** Points that are closer together, in CSS pixels, are left out. */
 const STEP = 1.5
+/** A notice with more names would cover the paper. */
+const NAMES_MAX = 3
+
+const PORT = location.port || 80
+/** What the page says in each state of its connection that is not in order. */
+const TROUBLES = {
+  closed: `Start tutti draw again. If it takes another port, add --http-port ${PORT}.`,
+  silent: 'tutti draw does not answer. It may be suspended, or the network may be down.',
+  full: 'This tutti draw has too many open pages. Close one of them.',
+  'other group': `Port ${PORT} now serves another group. Start tutti draw there for this group again.`,
+}
 
 const paper = new Paper(stage, () => paint())
-const link = new BoardLink(localStorage.getItem('name') ?? '', () => renew())
+const people = new PeopleList(find('others'))
+const link = new BoardLink(localStorage.getItem('name') ?? '', () => {
+  // A tab in the background gets no frames, but its title is visible.
+  showStatus()
+  renew()
+})
 
 /** The members whose people are in the list. */
 let listed = null
@@ -40,35 +57,33 @@ function paint() {
   find('undo').disabled = lastOwn() === undefined
   find('clear').disabled = finished.length + pending.length === 0
   if (link.members !== listed) showPeople(names)
-  showStatus(pending.length)
 }
 
 function showPeople(names) {
   listed = link.members
-  find('group').textContent = link.group
-  document.title = link.group || 'Whiteboard'
+  find('group').textContent = link.group || 'Whiteboard'
   const others = link.members.flatMap(({ name, people }) => {
     if (people.length === 0) return [{ name, isAway: true }]
     return people.filter(({ id }) => id !== link.id).map(({ name }) => ({ name }))
   })
-  people.replaceChildren(
-    ...others.map(({ name, isAway }) => {
-      const item = document.createElement('li')
-      item.textContent = name
-      item.classList.toggle('away', isAway === true)
-      if (isAway) item.title = 'has no page open'
-      return item
-    }),
-  )
+  people.show(others)
   if (document.activeElement !== nameField) nameField.value = names.get(link.id) ?? link.name
 }
 
-function showStatus(count) {
-  const kept =
-    count > 0 ? ` ${count === 1 ? 'Your last stroke is' : `Your last ${count} strokes are`} kept here until then.` : ''
-  if (!link.isOpen) status.textContent = `Not connected. This page waits until tutti draw runs again.${kept}`
-  else if (link.waiting) status.textContent = `Waiting for ${link.waiting.join(', ') || 'the others'}.${kept}`
-  else status.textContent = ''
+function showStatus() {
+  const trouble = TROUBLES[link.state]
+  const waiting = link.waiting && `Waiting for ${namesOf(link.waiting)}.`
+  const problem = trouble ? `Not connected. ${trouble}` : waiting
+  const text = problem ? `${problem}${link.hasPending ? ' Your changes are kept in this tab.' : ''}` : ''
+  // A screen reader would repeat the text.
+  if (status.textContent !== text) status.textContent = text
+  document.title = `${trouble ? 'Not connected: ' : ''}${link.group || 'Whiteboard'}`
+  document.body.classList.toggle('disconnected', trouble !== undefined)
+}
+
+function namesOf(names) {
+  if (names.length > NAMES_MAX) return `${names.length} members`
+  return names.join(', ') || 'the others'
 }
 
 /** The last stroke of this person. */
@@ -116,6 +131,8 @@ function finish() {
 }
 
 stage.addEventListener('pointerdown', event => {
+  // The tap only closes the list.
+  if (people.isOpen) return
   const { pointerType, button, timeStamp } = event
   const [first] = fingers.values()
   // A pen takes priority over a hand that rests on the screen.
@@ -186,7 +203,7 @@ addEventListener('keydown', event => {
 const confirm = find('confirm')
 find('clear').addEventListener('click', () => confirm.showModal())
 confirm.addEventListener('close', () => {
-  if (confirm.returnValue === 'clear') link.change({ clear: true })
+  if (confirm.returnValue === 'clear') link.clear()
   confirm.returnValue = ''
 })
 

@@ -132,8 +132,8 @@ export class Paper {
     const [x, y] = points.slice(-2)
     const context = this.#current
     const pixel = this.unitsPerPixel
-    const isAtRight = x > PAPER.width * 0.85
     context.font = `600 ${12 * pixel}px system-ui, sans-serif`
+    const isAtRight = x > PAPER.width / 2 && x + 12 * pixel + context.measureText(name).width > PAPER.width
     context.fillStyle = this.#colours[colour]
     context.textAlign = isAtRight ? 'right' : 'left'
     context.fillText(name, x + (isAtRight ? -12 : 12) * pixel, y + (y < 30 * pixel ? 24 : -12) * pixel)
