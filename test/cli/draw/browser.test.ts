@@ -8,7 +8,7 @@ import { hasBrowser, launchBrowser } from '../../browser.js'
 import { freePort } from '../../ports.js'
 import { ownGroup } from '../pipe-process.js'
 import { allShow, Sheet } from './sheet.js'
-import { killAll, Whiteboard } from './whiteboard.js'
+import { killAll, pageId, Whiteboard } from './whiteboard.js'
 
 const NOTHING = /^$/
 
@@ -162,6 +162,17 @@ describe.runIf(hasBrowser)('in browsers (Chromium)', () => {
     await allShow([ann.sheet, ben.sheet], 'de')
     await ann.sheet.says(NOTHING)
     expect(await ann.sheet.page.title()).not.toMatch('Not connected')
+  })
+
+  test('a tab receives a drawing that takes many messages', async () => {
+    const { sheet, member } = await desk('ann')
+    const [socket] = await crowd(member, ['ben'])
+    const points = Array.from({ length: 2_000 }, (_, i) => [750, 3_000 + i]).flat()
+    const changes = Array(10).fill({ colour: 1, width: 72, points })
+    socket.send(JSON.stringify({ update: { by: pageId(1), first: 1, changes } }))
+    await sheet.shows('a')
+    await sheet.page.reload()
+    await sheet.shows('a')
   })
 
   test('eight tabs of one browser all draw', async () => {
