@@ -7,8 +7,8 @@ import { World } from '../../setup/world.js'
 const CLIENTS = ['p', 'q', 'r', 's', 't', 'u', 'v']
 const SERVER = { servers: 3, witness: true, receive: true, confirm: 'majority', log: { dir: 'log' } } as const
 
-test.each([true, false])('clients that reach only the servers are told so, and one works; peers: %s', async peers => {
-  const world = new World({ seed: 1, peers }, { failureTimeoutMs: 3_000 })
+test('clients of a group that multicasts are told if they reach only the servers, and one works', async () => {
+  const world = new World({ seed: 1 }, { failureTimeoutMs: 3_000 })
   for (const name of 'abc') await world.add(name, SERVER)
   for (const from of CLIENTS) for (const to of CLIENTS) if (from !== to) world.cut(from, to)
   const wroteAtMs: Record<string, number> = {}

@@ -27,6 +27,7 @@ import { orderMutants } from './order-mutants.mjs'
 import { outageMutants } from './outage-mutants.mjs'
 import { rateLimitMutants } from './rate-limit-mutants.mjs'
 import { rejoinMutants } from './rejoin-mutants.mjs'
+import { relayMutants } from './relay-mutants.mjs'
 import { releaseMutants } from './release-mutants.mjs'
 import { requestMutants } from './request-mutants.mjs'
 import { restartMutants } from './restart-mutants.mjs'
@@ -81,6 +82,7 @@ export const mutants = [
   ...seatMutants,
   ...topicMutants,
   ...rejoinMutants,
+  ...relayMutants,
   ...releaseMutants,
   ...delayMutants,
   ...sickMutants,
