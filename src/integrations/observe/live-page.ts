@@ -1,5 +1,6 @@
 import type { ServerResponse } from 'node:http'
 import { Group } from 'tutti'
+import { listenTo } from '../shared-listeners.js'
 import { left, type MemberAbsence } from './absence.js'
 import { Outages } from './outages.js'
 import { type Overview, ReportCollector } from './overview.js'
@@ -42,11 +43,12 @@ export class LivePage {
   constructor(group: Surveyed) {
     this.#group = group
     this.#member = group instanceof Group ? group : undefined
-    this.#member?.once('left', () => {
-      for (const client of this.#clients) client.end()
-      this.#clients.clear()
-      this.#update()
-    })
+    if (this.#member)
+      listenTo(this.#member, 'left', () => {
+        for (const client of this.#clients) client.end()
+        this.#clients.clear()
+        this.#update()
+      })
     this.#update()
   }
 

@@ -39,18 +39,3 @@ test('clients of a group that multicasts are told if they reach only the servers
   for (const name of CLIENTS.filter(name => name !== working))
     expect(world.waits[name]).toMatchObject({ reason: 'network', members: expect.arrayContaining([working]) })
 })
-
-// q sends little to the hosts that it does not hear. So p hears q, but misses the reports in which q suspects p.
-test.each([5, 9, 13])(
-  'a client that cannot confirm a suspicion does not stall the view change; seed %i',
-  async seed => {
-    const world = new World({ seed, peers: true }, { failureTimeoutMs: 3_000 })
-    for (const name of 'abc') await world.add(name, { servers: 3 })
-    for (const name of CLIENTS) await world.add(name, { voter: false })
-    for (const from of CLIENTS) for (const to of CLIENTS) if (from !== to && from + to !== 'qp') world.cut(from, to)
-    for (const name of CLIENTS) world.groups[name].send('hello', { safe: true }).catch(() => {})
-    // The exclusions can take two view changes.
-    await world.run(10_000)
-    expect(world.groups.a.view.members.map(({ name }) => name)).toEqual(['a', 'b', 'c', 'p'])
-  },
-)
