@@ -57,7 +57,7 @@ export const newcomerMutants = [
     `${MEMBERSHIP}/failure/suspicion-reports.ts`,
     'rank !== proposer && !topology.isFollower(rank)',
     'false',
-    CLIENTS,
+    ['test/compat/relays.test.ts'],
   ),
   mutant(
     'a host that was listed only briefly is reported',
