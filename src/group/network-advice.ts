@@ -15,7 +15,9 @@ export const portsFrom = (port: number): string => `the UDP ports ${port} to ${p
 export function networkAdvice({ options, driver }: MemberContext): string {
   // A firewall can keep even the members of one host apart.
   if (options.peers === undefined) return 'check the network and the firewall with `tutti probe`'
-  const check = `check that ${portsFrom(options.port)} are open between the hosts`
+  const check = options.voter
+    ? `check that ${portsFrom(options.port)} are open between the hosts`
+    : `check that this host can send to ${portsFrom(options.port)} of every server, and gets their replies`
   const contacts = driver.peerContacts
   if (contacts === undefined) return check
   return contacts.length > 0 ? `${check}. ${answersOf(contacts)}` : 'add their hosts to `peers`, which lists no other'

@@ -330,11 +330,16 @@ function remedyFor(
       )
     case 'version':
       return outdatedGroup(members)
-    case 'answers':
+    case 'answers': {
+      const needsNoPort = options.peers !== undefined && !options.voter
+      const advice = needsNoPort
+        ? networkAdvice(context)
+        : `check that ${portsFrom(options.port)} of this host are open`
       return (
         'the group is there, but its answers do not arrive. Its members may be overloaded, or a firewall may drop ' +
-        `the answers. If this lasts, check that ${portsFrom(options.port)} of this host are open`
+        `the answers. If this lasts, ${advice}`
       )
+    }
     case 'multicast':
       if (options.peers !== undefined)
         return `only some packets of the group arrive. If this lasts, ${networkAdvice(context)}`

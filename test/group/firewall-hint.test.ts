@@ -29,6 +29,15 @@ test.each([{ expect: 4 }, { servers: 5 }, { servers: 5, log: { dir: 'log' } }])(
   },
 )
 
+test('a client with `peers` is not told to open ports of its own', async () => {
+  const world = withPeers()
+  world.partition(['a'])
+  void world.spawn('a')
+  void world.spawn('b', { voter: false })
+  await world.run(6_000)
+  expect(world.waits.b.remedy).toContain('this host can send to the UDP ports 7475 to 7490 of every server')
+})
+
 test('a member whose `peers` lists no other host says so', async () => {
   const world = withPeers({ voter: false })
   void world.spawn('a')
