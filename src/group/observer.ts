@@ -1,5 +1,4 @@
 import { EventEmitter } from 'node:events'
-import { isIP } from 'node:net'
 import { AsyncScope } from '../base/async-scope.js'
 import { notConstructible } from '../base/errors.js'
 import type { ClockPort, NetworkPort, Ports, RandomPort } from '../base/ports.js'
@@ -10,10 +9,9 @@ import { Mismatches } from '../protocol/seal/mismatches.js'
 import { SealedNetwork } from '../protocol/seal/sealed-network.js'
 import { type ApprovalAnswer, type ApprovalRequest, decodeAnswer, encodeApproval } from '../wire/approval.js'
 import { type ControlBody, ControlReader, encodeControl } from '../wire/control-codec.js'
-import { keyOf } from '../wire/endpoints.js'
 import type { tutti } from '../wire/generated/control.js'
 import { groupTagFor, nameCheckFor, withNameCheck } from '../wire/group-name.js'
-import { CONTROL, kindOf, NO_RANK, OK, validateHeader } from '../wire/header.js'
+import { CONTROL, kindOf, lengthOf, NO_RANK, OK, validateHeader } from '../wire/header.js'
 import {
   decodeOutcome,
   encodeInstruction,
@@ -21,9 +19,10 @@ import {
   type InstructionOutcome,
   TICKET_BYTES,
 } from '../wire/instruction.js'
-import { CONTROL_BYTES_MAX, MEMBERS_MAX } from '../wire/limits.js'
+import { CONTROL_BYTES_MAX } from '../wire/limits.js'
 import { isSealedFor, SEAL_BYTES } from '../wire/sealed.js'
 import { Surveyor } from '../wire/survey.js'
+import { MemberSearch } from './member-search.js'
 import { invisibleDifference } from './option-warnings.js'
 
 interface ObserverEvents {
@@ -50,8 +49,10 @@ export class Observer extends EventEmitter<ObserverEvents> {
   readonly #clock: ClockPort
   readonly #random: RandomPort
   readonly #hasPeers: boolean
-  /** The last request, and the endpoints that have answered it or were sent it directly. */
-  #survey = { packets: [] as Uint8Array[], reached: new Set<string>() }
+  /** That of the last survey. Exists only with `peers`. */
+  #search: MemberSearch | undefined
+  /** Where each report came from. If a server has passed it on, it passes instructions on too. */
+  readonly #sources = new WeakMap<MemberReport, Endpoint>()
   /** Receives the answers to the current instruction. */
   #instructed: ((answer: tutti.Instructed.$Properties) => void) | undefined
   #approved: ((answer: tutti.Approved.$Properties, from: Endpoint) => void) | undefined
@@ -86,7 +87,10 @@ export class Observer extends EventEmitter<ObserverEvents> {
   /** Requests the reports of all members, which arrive as 'report' events. A member answers at most once a second. */
   survey(): undefined {
     const packets = this.#packets(this.#surveyor.request(this.#requestBytes, this.#hasPeers ? 'wantsNext' : undefined))
-    this.#survey = { packets, reached: new Set() }
+    if (this.#hasPeers)
+      this.#search = new MemberSearch((to, client) =>
+        this.#send(to, client ? this.#packets(this.#surveyor.requestFor(client, this.#requestBytes)) : packets),
+      )
     for (const packet of packets) this.#network.multicast(packet, 0, packet.length)
   }
 
@@ -98,6 +102,7 @@ export class Observer extends EventEmitter<ObserverEvents> {
     const nonce = this.#random.next()
     let ticket: Uint8Array | undefined
     let tries = 0
+    const to = this.#sources.get(member) ?? member.endpoint
     return new Promise(resolve => {
       const end = (outcome?: InstructionOutcome): void => {
         this.#clock.disarm()
@@ -106,8 +111,7 @@ export class Observer extends EventEmitter<ObserverEvents> {
       }
       const send = (): void => {
         if (tries++ === INSTRUCT_TRIES_MAX) return end()
-        for (const packet of this.#packets(encodeInstruction(instruction, member, nonce, ticket)))
-          this.#network.unicast(member.endpoint, packet, 0, packet.length)
+        this.#send(to, this.#packets(encodeInstruction(instruction, member, nonce, ticket)))
         this.#clock.arm(this.#clock.now() + INSTRUCT_MS, send)
       }
       this.#instructed = answer => {
@@ -139,28 +143,26 @@ export class Observer extends EventEmitter<ObserverEvents> {
     return encodeControl(withNameCheck(body, this.#nameCheck), frame)
   }
 
-  #receive(bytes: Uint8Array, from: Endpoint): void {
-    if (isSealedFor(this.name, bytes)) return this.#mismatches.report('missing', from)
-    if (validateHeader(bytes, 0, bytes.length, this.#groupTag) !== OK || kindOf(bytes, 0) !== CONTROL) return
-    const { surveyed, instructed, approved } = this.#reader.read(bytes, 0, from) ?? {}
-    if (instructed) this.#instructed?.(instructed)
-    if (approved) this.#approved?.(approved, from)
-    const report = surveyed && this.#surveyor.read(surveyed, from)
-    if (!report) return
-    if (this.#hasPeers) this.#askNext(from, surveyed.next ?? [])
-    this.emit('report', report)
+  #send(to: Endpoint, packets: readonly Uint8Array[]): void {
+    for (const packet of packets) this.#network.unicast(to, packet, 0, packet.length)
   }
 
-  /** The option `peers` need list only the servers. */
-  #askNext(from: Endpoint, next: readonly tutti.ReportedEndpoint.$Properties[]): void {
-    const { packets, reached } = this.#survey
-    reached.add(keyOf(from))
-    for (const { address, port } of next) {
-      if (!address || isIP(address) !== isIP(from.address) || !port || port > 0xffff) continue
-      const endpoint = { address, port }
-      if (reached.size >= MEMBERS_MAX || reached.has(keyOf(endpoint))) continue
-      reached.add(keyOf(endpoint))
-      for (const packet of packets) this.#network.unicast(endpoint, packet, 0, packet.length)
-    }
+  #receive(bytes: Uint8Array, from: Endpoint): void {
+    if (isSealedFor(this.name, bytes)) return this.#mismatches.report('missing', from)
+    // The answers that a server passes on may arrive as a train.
+    for (let at = 0; validateHeader(bytes, at, bytes.length, this.#groupTag) === OK; at += lengthOf(bytes, at))
+      if (kindOf(bytes, at) === CONTROL) this.#onControl(bytes, at, from)
+  }
+
+  #onControl(bytes: Uint8Array, at: number, from: Endpoint): void {
+    const { surveyed, instructed, approved } = this.#reader.read(bytes, at, from) ?? {}
+    if (instructed) this.#instructed?.(instructed)
+    if (approved) this.#approved?.(approved, from)
+    const received = surveyed && this.#surveyor.read(surveyed, from)
+    if (!received) return
+    const report = this.#search ? this.#search.onReport(received, surveyed) : received
+    if (report === undefined) return
+    this.#sources.set(report, received.endpoint)
+    this.emit('report', report)
   }
 }

@@ -14,3 +14,7 @@ export function clientsLast(view: Pick<AgreedView, 'logged' | 'features' | 'memb
 /** Whether that member may reach other clients through a server. @param hasPeers  the group does not multicast */
 export const mayBeRelayed = (view: AgreedView, rank: number, hasPeers: boolean): boolean =>
   hasPeers && hasFeature(view, RELAYS) && isClientIn(view, view.members[rank])
+
+/** Whether servers pass observers' requests on to that member. One of 0.10.0 would count them as the server's. */
+export const isAskedThroughServer = (view: AgreedView, peer: Peer): boolean =>
+  hasFeature(view, RELAYS) && isClientIn(view, peer)

@@ -21,6 +21,7 @@ import { CONTROL_BYTES_MAX, MEMBERS_MAX, NAME_BYTES_MAX } from './limits.js'
 import { decodeMeta, encodeMeta, metaBytes } from './meta.js'
 import { decodeDelays, encodeReader, encodeSequencer } from './reported-delays.js'
 import { decodeFeed } from './reported-feed.js'
+import { decodeRelays } from './reported-relays.js'
 import { decodeSeatId, encodeSeatId } from './seats.js'
 import type { Peer } from './view-codec.js'
 import { identityOf } from './view-codec.js'
@@ -60,6 +61,8 @@ const SEND_LIMITS: readonly SendLimit[] = ['network', 'reader', 'cap']
 /** Header, nonce, and the tags and lengths of the message and its padding. */
 const REQUEST_BYTES = HEADER_BYTES + 15 + NAME_CHECK_BYTES
 const FLAG_BYTES = 2
+/** An incarnation with its tag and length. */
+const CLIENT_BYTES = 10
 /** Tag and length of the message. */
 const WRAPPER_BYTES = 5
 /** Tag and length of a name. */
@@ -77,6 +80,8 @@ const CHANGE_OVERHEAD_BYTES = 4
 const CHANGES_SHARE = 1 / 3
 /** The share of the room that subscriptions may take from the view changes and the names. */
 const SUBSCRIPTIONS_SHARE = 2 / 3
+/** The share of the remaining room that the name of one relayed client may take. */
+const RELAYED_SHARE = 1 / 8
 
 const utf8 = new TextEncoder()
 
@@ -97,6 +102,12 @@ export class Surveyor {
     return { survey: { nonce: this.#nonce, padding, ...(wish && { [wish]: true }) } }
   }
 
+  /** The last request again, for a server that passes it on to the client with that incarnation. */
+  requestFor(client: Uint8Array, packetBytes: number): ControlBody {
+    const padding = new Uint8Array(packetBytes - REQUEST_BYTES - FLAG_BYTES - CLIENT_BYTES)
+    return { survey: { nonce: this.#nonce, padding, wantsNext: true, client } }
+  }
+
   /** Returns undefined if the answer is malformed, or does not answer the last request. */
   read(surveyed: tutti.Surveyed.$Properties, from: Endpoint): MemberReport | undefined {
     return surveyed.nonce === this.#nonce ? decodeReport(surveyed, from) : undefined
@@ -109,13 +120,18 @@ export function reportedCounters(counters: { readonly [name in ReportedCounter]?
   return Object.fromEntries(entries) as MemberReport['counters']
 }
 
+/** The parts of an answer that depend on the request. See `Surveyed` in proto/control.proto. */
+interface Requested extends Pick<tutti.Surveyed.$Properties, 'client'> {
+  readonly voters?: readonly Peer[]
+  readonly next?: readonly tutti.ReportedEndpoint.$Properties[]
+}
+
 /** @param bytesMax  size of the longest packet. The report has as many names as fit into it */
 export function encodeReport(
   report: MemberReport,
   nonce: number,
   bytesMax: number,
-  voters: readonly Peer[] = [],
-  next: readonly Endpoint[] = [],
+  { voters = [], next = [], client }: Requested = {},
 ): ControlBody {
   const { name, incarnation, version, voter, atMs, place, waiting, sending, laggards, counters } = report
   const surveyed: tutti.Surveyed.$Properties = {
@@ -128,6 +144,7 @@ export function encodeReport(
     ...sending,
     ...counters,
   }
+  if (client?.length) surveyed.client = client
   if (report.sealed) surveyed.sealed = true
   if (report.plaintext) surveyed.plaintext = report.plaintext
   if (report.standing !== null) surveyed.standing = encodeStanding(report.standing)
@@ -148,6 +165,7 @@ export function encodeReport(
   if (report.health) surveyed.health = encodeHealth(report.health)
   const { history, subscriptions = [], subscriptionsOmitted = 0 } = report
   if (subscriptions.length > 0) surveyed.subscriptionCount = subscriptions.length + subscriptionsOmitted
+  if (report.relayed) surveyed.relayedCount = report.relayed.length + (report.relayedOmitted ?? 0)
   let room = bytesMax - HEADER_BYTES - WRAPPER_BYTES - tutti.Surveyed.encode(surveyed).finish().length
   const fitting = (names: readonly string[] = []) =>
     names.filter(name => {
@@ -166,7 +184,7 @@ export function encodeReport(
       room -= SEAT_OVERHEAD_BYTES + tutti.Identity.encode(voter).finish().length
       return room >= 0
     })
-  surveyed.next = next.slice(0, NAMES_BEFORE_META).filter(endpoint => {
+  surveyed.next = next.filter(endpoint => {
     room -= SEAT_OVERHEAD_BYTES + tutti.ReportedEndpoint.encode(endpoint).finish().length
     return room >= 0
   })
@@ -187,6 +205,7 @@ export function encodeReport(
     room -= needed
   }
   if (history && takeRoom(tutti.ReportedHistory.encode(history).finish())) surveyed.history = history
+  surveyed.relayed = report.relayed?.filter(name => takeRoom(utf8.encode(name), room * (1 - RELAYED_SHARE)))
   const spared = room * (1 - SUBSCRIPTIONS_SHARE)
   surveyed.subscriptions = subscriptions.filter(each =>
     takeRoom(tutti.ReportedSubscription.encode(each).finish(), spared),
@@ -235,6 +254,7 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     ...(lag && { laggards: (lag.ranks ?? []).map((rank, i) => ({ rank, ms: lag.ms?.[i] ?? 0 })) }),
     ...decodeDelays(surveyed),
     ...decodeFeed(surveyed),
+    ...decodeRelays(surveyed),
     ...(surveyed.health && decodeHealth(surveyed.health)),
     ...(changes.length > 0 && { changes }),
     counters,

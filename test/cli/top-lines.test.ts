@@ -58,3 +58,23 @@ test('top shows no old figures of a silent member, and an alert stays text', () 
   expect(text).toContain('No answer from [2Jidle.')
   expect(text).toMatch(/idle \(no answer\) +- +- /)
 })
+
+test('top shows who is relayed, and by which server', () => {
+  const sending = { bytesPerSecond: 0, roundTripMs: null, limitedBy: null }
+  const withReport = (name: string, rank: number, fields: object) => {
+    const row = member(name, rank, sending)
+    return { ...row, report: { ...row.report, ...fields } }
+  }
+  const members = [
+    withReport('a', 0, { relayed: ['x'] }),
+    withReport('b', 1, {}),
+    withReport('x', 2, { voter: false, relayed: ['y', 'z'], relayedOmitted: 27 }),
+  ]
+  const lines = linesOf({ ...overview, views: [{ lineage: '', id: 4, members }] })
+  expect(lines.slice(-3).map(line => stripVTControlCharacters(line))).toEqual([
+    '  member  relaying',
+    '  a       relays for 1 client: x',
+    '  x       is relayed to 29 clients: y, z, ...',
+  ])
+  expect(linesOf(overview).join()).not.toContain('relay')
+})

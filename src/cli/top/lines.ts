@@ -76,6 +76,7 @@ export function linesOf(
       ...ratesOf(health ? members.map(withoutRank) : members, lineChars),
       '',
       ...identitiesOf(members),
+      ...relaysOf(members, lineChars),
       ...feedLines(members, lineChars),
       ...metadataOf(members, lineChars),
     ]),
@@ -141,6 +142,24 @@ function identitiesOf(members: readonly MemberOverview[]): string[] {
   })
   const [head, ...lines] = columns([['  member', 'address', 'vote', 'version'], ...rows])
   return [styler(process.stdout)('dim', head), ...lines]
+}
+
+/** The clients that talk through a server, and the servers that relay for them. Only a voter relays. */
+function relaysOf(members: readonly MemberOverview[], lineChars: number): string[] {
+  const involved = members.filter(({ report }) => report?.relayed !== undefined)
+  if (involved.length === 0) return []
+  const [head, ...titles] = columns([
+    ['  member'],
+    ...involved.map(({ name }) => [`  ${shortened(printable(name), NAME_CHARS_MAX)}`]),
+  ])
+  const lines = involved.map(({ report }, i) => {
+    const { voter, relayed = [], relayedOmitted = 0 } = report!
+    const count = relayed.length + relayedOmitted
+    const clients = `${thousands(count)} client${count > 1 ? 's' : ''}`
+    const names = relayed.length > 0 ? `: ${list(relayedOmitted > 0 ? [...relayed, '...'] : relayed)}` : ''
+    return shortened(`${titles[i]}  ${voter ? 'relays for' : 'is relayed to'} ${clients}${names}`, lineChars)
+  })
+  return ['', styler(process.stdout)('dim', `${head}  relaying`), ...lines]
 }
 
 function metadataOf(members: readonly MemberOverview[], lineChars: number): string[] {

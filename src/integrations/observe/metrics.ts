@@ -255,6 +255,12 @@ export const METRICS: readonly Metric[] = [
     'How far a member is behind the sequencer, in a group that confirms by majority',
     readLags,
   ),
+  gauge(
+    'relayed_clients',
+    'max',
+    'Clients that a client reaches only through a server, or that are sending through a server',
+    ({ stats }) => stats.relayed.length,
+  ),
   gauge('unread_seconds', 'max', "The longest time for which one of this member's readers has been behind", readUnread),
   gauge(
     'subscription_behind_messages',

@@ -41,4 +41,5 @@ export interface EngineConfig extends Pick<MembershipOptions, Passed>, Partial<P
   readonly memoryUse?: () => MemoryUse | undefined
   readonly unread?: () => readonly UnreadStats[]
   readonly feed?: () => FeedStats | undefined
+  readonly relayed?: () => readonly string[] | undefined
 }

@@ -11,6 +11,7 @@ import type { Train } from '../../wire/train.js'
 import type { HostDelay } from '../congestion/host-delay.js'
 import { type Counters, countDrop } from '../contract/counters.js'
 import type { Membership } from '../membership/membership.js'
+import type { ClientProxy } from './client-proxy.js'
 import type { ControlSender } from './control-sender.js'
 import type { DirectStreams } from './direct-streams.js'
 import type { Instructions } from './instructions.js'
@@ -40,6 +41,7 @@ export interface Destinations {
   readonly sender: ControlSender
   readonly surveys: Surveys
   readonly instructions: Instructions
+  readonly proxy: ClientProxy
 }
 
 export interface RouterOptions {
@@ -137,7 +139,7 @@ export class Router {
 
   #onControl(bytes: Uint8Array, at: number, from: Endpoint): void {
     const { counters, incarnation, packetBytes } = this.#options
-    const { views, direct, membership, sender, surveys, instructions } = this.#to
+    const { views, direct, membership, sender, surveys, instructions, proxy } = this.#to
     // Invitations and their answers are the longest ones, and fit the packets of both sides.
     if (lengthOf(bytes, at) > Math.max(packetBytes(), CONTROL_BYTES_MAX)) return countDrop(counters, 'malformed')
     const body = this.#controls.read(bytes, at, from, views.current?.view.members.length)
@@ -152,6 +154,12 @@ export class Router {
     if (!isOurs || !ROUTINE_FRAMES.has(body.body)) this.needsFullTurn = true
     const stream = isOurs ? undefined : direct.of(tag, from)
     if (stream !== undefined) return stream.onControl(tag, body, nowMs)
+    if (tag === 0 && proxy.take(body, lengthOf(bytes, at), from, nowMs)) return
+    // A server without a quorum keeps its clients in its view, although they have left it and have new incarnations.
+    if (body.survey?.client?.length && current !== null) {
+      if (toHex(body.survey.client) !== incarnation) return countDrop(counters, 'view')
+      if (!current.contacts.isMember(from)) return countDrop(counters, 'source')
+    }
     if (body.survey) return surveys.answer(body.survey, lengthOf(bytes, at), from, nowMs)
     if (body.surveyed) return surveys.onReport(body.surveyed, from)
     if (body.instruct) return instructions.onRequest(body.instruct, lengthOf(bytes, at), from, nowMs)

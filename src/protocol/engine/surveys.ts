@@ -9,8 +9,10 @@ import type {
   Standing,
   UnreadStats,
 } from '../../base/types.js'
+import { isAskedThroughServer, isClientIn } from '../../wire/clients.js'
 import { reportedUnread } from '../../wire/reported-delays.js'
 import { reportedFeed } from '../../wire/reported-feed.js'
+import { reportedRelays } from '../../wire/reported-relays.js'
 import { PACKAGE_VERSION, reportedCounters } from '../../wire/survey.js'
 import { type AgreedView, headcount, type Peer } from '../../wire/view-codec.js'
 import type { Counters } from '../contract/counters.js'
@@ -36,6 +38,7 @@ interface SurveyedEngine {
   readonly memoryUse: MemoryUse | undefined
   readonly unread: readonly UnreadStats[] | undefined
   readonly feed: FeedStats | undefined
+  readonly relayed: readonly string[] | undefined
   readonly slowSequencer: SlowSequencer | null
   readonly standing: Standing
   readonly seats: Pick<MemberReport, 'seat' | 'seats'>
@@ -89,6 +92,7 @@ export class Surveys extends SurveyProtocol {
       ...(laggards && { laggards: laggards.sort((a, b) => b.ms - a.ms).slice(0, LAGGARDS_MAX) }),
       ...reportedUnread(this.#engine.unread),
       ...reportedFeed(this.#engine.feed),
+      ...reportedRelays(this.#engine.relayed),
       ...(slowSequencer && { slowSequencer }),
       ...(changes.length > 0 && { changes }),
       counters: reportedCounters(counters),
@@ -105,6 +109,12 @@ export class Surveys extends SurveyProtocol {
     const members = view?.members ?? []
     const rank = members.findIndex(({ incarnation }) => incarnation === self.incarnation)
     return [...members.slice(rank + 1), ...members.slice(0, rank)]
+  }
+
+  protected override isAskedThroughServer(peer: Peer, isPassedOn: boolean): boolean {
+    const { view, self } = this.#engine
+    if (view === null || !isAskedThroughServer(view, peer)) return false
+    return isPassedOn || !isClientIn(view, view.members.find(({ incarnation }) => incarnation === self.incarnation)!)
   }
 
   #place(nowMs: number): MemberReport['place'] {

@@ -36,6 +36,7 @@ const counted = (): number[] => {
     roundTripMs,
     limitedBy,
     slowReaders,
+    relayed,
     diskFault,
     awaitedDisks,
     lagMs,

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { expect, test } from 'vitest'
 import manifest from '../../../package.json' with { type: 'json' }
-import { Surveyor } from '../../../src/wire/survey.js'
+import { encodeReport, Surveyor } from '../../../src/wire/survey.js'
 import { membersOf, newWorld } from '../../setup/world.js'
 
 test('members report their vote, and the version in package.json', async () => {
@@ -34,4 +34,13 @@ test('a report leaves out readers and findings that are malformed, or of a later
     { address: '127.0.0.1', port: 1 },
   )
   expect([report?.unread, report?.slowSequencer]).toEqual([[{ ...sound, kind: 'subscription' }], undefined])
+})
+
+test('a report counts the relayed clients whose names have no room', async () => {
+  const [a] = await membersOf(newWorld(), ['a'])
+  const surveyor = new Surveyor(() => 7)
+  surveyor.request()
+  const report = { ...a.survey(), relayed: ['x', 'y'.repeat(200)], relayedOmitted: 20 }
+  const { surveyed } = encodeReport(report, 7, 512)
+  expect(surveyor.read(surveyed!, a.self.endpoint)).toMatchObject({ relayed: ['x'], relayedOmitted: 21 })
 })

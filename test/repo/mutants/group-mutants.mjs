@@ -1,6 +1,20 @@
 /** Edits that break the rules by which groups survive in real networks; see mutants.mjs. */
 export const groupMutants = [
   {
+    name: "passes a client's answer on to an observer although it is longer than the request",
+    file: 'src/protocol/engine/client-proxy.ts',
+    find: 'reply(request.observer, request.bytes, answer)',
+    replace: 'reply(request.observer, Infinity, answer)',
+    tests: ['test/protocol/engine/client-proxy.test.ts'],
+  },
+  {
+    name: 'passes several answers of a client on for one request',
+    file: 'src/protocol/engine/client-proxy.ts',
+    find: 'this.#open.delete(key)',
+    replace: '',
+    tests: ['test/protocol/engine/client-proxy.test.ts'],
+  },
+  {
     name: 'takes a helper on Object.prototype for an option',
     file: 'src/base/unknown-options.ts',
     find: '!(key in Object.prototype)',
