@@ -74,7 +74,6 @@ spec:
               valueFrom:
                 secretKeyRef: { name: orders, key: secret }
           ports:
-            - { name: tutti, containerPort: 7475, protocol: UDP }
             - { name: http, containerPort: 3000 }
           resources:
             requests: { cpu: 250m, memory: 256Mi }
