@@ -13,7 +13,12 @@ import { whyNoSite } from './site.js'
 /** These schedules are written out, because any change of the generator changes what a seed does. */
 function scheduleWith(program: Program, traits: Partial<Layout>, faults: (Fault | Fault[])[]): Schedule {
   const hosts = [...HOSTS, ...({ served: [1, 2], ledger: [0] }[program] ?? [])]
-  const members = hosts.map((host, i) => ({ name: 'abcde'[i], host, hasKoffi: host !== 2 }))
+  const members = hosts.map((host, i) => ({
+    name: 'abcde'[i],
+    host,
+    hasKoffi: host !== 2,
+    isMasqueraded: program === 'served' && i === HOSTS.length,
+  }))
   const plain = { absentHosts: 0, roamingHosts: HOSTS, isSnooping: false, hasContainers: false, limitsIcmp: false }
   // The second fault of a pair hits the recovery from the first.
   const episodes = faults.map(each =>

@@ -14,6 +14,8 @@ export interface Placement {
   readonly name: string
   readonly host: number
   readonly hasKoffi: boolean
+  /** Whether it runs in a container that its host masquerades. Only members of that host can begin to talk to it. */
+  readonly isMasqueraded?: boolean
 }
 
 /** What runs where. */
@@ -36,9 +38,16 @@ export interface Layout {
 export function drawLayout(random: SeededRandom, program: Program): Layout {
   const isLan = usesMulticast(program)
   const hosts = [...HOSTS, ...HOSTS.slice(0, random.pick(SECOND_MEMBERS[program]))]
+  const masquerades = (i: number) =>
+    program === 'served' && i >= HOSTS.length && (i === HOSTS.length || random.chance(0.3))
   return {
     program,
-    members: hosts.map((host, i) => ({ name: 'abcdef'[i], host, hasKoffi: random.chance(0.7) })),
+    members: hosts.map((host, i) => ({
+      name: 'abcdef'[i],
+      host,
+      hasKoffi: random.chance(0.7),
+      isMasqueraded: masquerades(i),
+    })),
     absentHosts: isLan ? 0 : random.pick([0, 0, 1, 3]),
     roamingHosts: isLan ? HOSTS : [random.pick(HOSTS)],
     isSnooping: isLan && random.chance(0.5),

@@ -1,5 +1,6 @@
 import { connect, type Lan } from '../../../bench/harness/namespaces/lan.js'
 import type { Namespace } from '../../../bench/harness/namespaces/namespace.js'
+import { PrivateNetwork } from '../../../bench/harness/namespaces/private-network.js'
 import type { Firewall, Verdict } from './fault.js'
 import { HOSTS, type Layout } from './layout.js'
 
@@ -18,16 +19,16 @@ export class Network {
   readonly #missing = HOSTS.map(() => ({ carrier: 0, address: 0, interface: 0 }))
   readonly #offsets = HOSTS.map(() => 0)
   readonly #macs: readonly string[]
+  readonly #bridges: readonly PrivateNetwork[]
   #tables = 0
 
   constructor(lan: Lan, { isSnooping, hasContainers, limitsIcmp }: Layout) {
     this.#lan = lan
     this.#macs = lan.hosts.map(host => host.sh('cat /sys/class/net/eth0/address').trim())
+    this.#bridges = lan.hosts.map(host => new PrivateNetwork(host))
     for (const host of lan.hosts) {
       lan.throttle(host, BITS_PER_SECOND)
       host.sh(
-        'ip link add docker0 up type bridge',
-        'ip address add 172.17.0.1/16 dev docker0',
         'ip link add veth0 up master docker0 type veth peer veth1',
         hasContainers ? 'ip link set veth1 up' : '',
         // This setting belongs to the namespace.
@@ -41,6 +42,13 @@ export class Network {
       'ip link set br0 type bridge mcast_query_response_interval 10',
       'ip link set br0 type bridge mcast_snooping 1 mcast_querier 1',
     )
+  }
+
+  /** Puts a container on the bridge of a host, and returns it. */
+  masquerade(container: Namespace, host: number): Namespace {
+    this.#bridges[host].plug(container)
+    this.#bridges[host].masquerade('random')
+    return container
   }
 
   take(part: Part, hosts: readonly number[]): Repair {

@@ -41,6 +41,12 @@ test.each(PROGRAMS)('%s: a host has one or two members, some without koffi', pro
   expect(distinct(layouts.flatMap(({ members }) => members.map(({ hasKoffi }) => hasKoffi)))).toEqual([false, true])
 })
 
+test.each(PROGRAMS)('%s: only clients are masqueraded, and one of them always is', program => {
+  const masqueraded = schedulesOf(program).map(({ layout }) => layout.members.filter(each => each.isMasqueraded))
+  expect(distinct(masqueraded.map(({ length }) => length))).toEqual(program === 'served' ? [1, 2, 3] : [0])
+  expect(distinct(masqueraded.flat().map(({ name }) => name))).toEqual(program === 'served' ? ['d', 'e', 'f'] : [])
+})
+
 test('without logs, an episode kills only a minority', () => {
   for (const { layout, episodes } of schedulesOf('lan')) {
     for (const episode of episodes) {

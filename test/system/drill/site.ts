@@ -40,16 +40,11 @@ export class Site {
       chownSync(path, NOBODY, NOBODY)
 
     const peers = Array.from({ length: HOSTS.length + layout.absentHosts }, (_, i) => lan.address(i)).join()
-    for (const { name, host, hasKoffi } of layout.members) {
+    for (const { name, host, hasKoffi, isMasqueraded } of layout.members) {
       const file = `${isDedicated(layout, name) ? 'serve' : layout.program}.mjs`
       const program = ['--import', join(project, 'small-buffers.mjs'), join(project, file)]
-      const node = [
-        ...lan.launcher(host),
-
-        ...UNPRIVILEGED,
-        ...(hasKoffi ? [] : WITHOUT_KOFFI),
-        process.execPath,
-      ]
+      const { launcher } = isMasqueraded ? this.network.masquerade(lab.host(name), host) : lan.hosts[host]
+      const node = [...launcher, ...UNPRIVILEGED, ...(hasKoffi ? [] : WITHOUT_KOFFI), process.execPath]
       this.members[name] = new Supervisor(
         name,
         [...node, ...program, name, peers, names.join()],

@@ -9,6 +9,7 @@ import { partitions } from './partitions.js'
 import { peers } from './peers.js'
 import { probes } from './probes.js'
 import { processes } from './processes.js'
+import { relays } from './relays.js'
 import { restarts } from './restarts.js'
 import type { Scenario } from './scenario.js'
 import { secrets } from './secrets.js'
@@ -21,6 +22,7 @@ export const scenarios: readonly Scenario[] = [
   ...mtus,
   ...firewalls,
   ...peers,
+  ...relays,
   ...probes,
   ...partitions,
   ...restarts,
