@@ -44,7 +44,7 @@ const EXCLUSIVE = [
   'test/compat/rolling-upgrade.test.ts',
   'test/protocol/hostile/attacks.test.ts',
   'test/system/drill/campaign.test.ts',
-  'test/system/real/{group,hostile,large-group,load,scaling}.test.ts',
+  'test/system/real/{group,hostile,large-group,load,relay-load,scaling}.test.ts',
 ]
 
 const HOUR_MS = 3_600_000

@@ -7,6 +7,7 @@ import { type InterfaceAddress, scoped } from '../addresses/interfaces.js'
 import { RUNTIME } from '../process/runtime.js'
 import { FanOut, type SocketAddress } from './fan-out.js'
 import { MSG_DONTWAIT, type NativeSocket, sockaddr, sourceControl } from './native-socket.js'
+import { QueueGauge } from './queue-gauge.js'
 
 /** Errors by which the system refuses to cut trains: no checksum offload, or an MTU smaller than a packet. */
 const TRAIN_REFUSED = new Set(['EIO', 'EINVAL', 'EMSGSIZE', 'EOPNOTSUPP', 'ENOTSUP'])
@@ -17,9 +18,6 @@ const FULL = new Set(['EAGAIN', 'ENOBUFS'])
 const REFUSED_MS = 1_000
 /** Datagrams that may wait in dgram for room in the send buffer: more than a window of full packets. */
 export const QUEUED_MAX = 4096
-/** The queue is long if it has this many datagrams, or if one has been in it for this time. */
-const LONG_QUEUE = QUEUED_MAX / 4
-const LONG_QUEUE_MS = 20
 
 /** The longest datagram within a host. macOS and the BSDs limit it by `net.inet.udp.maxdgram`. */
 const localBytesMax = (): number => (['linux', 'win32'].includes(process.platform) ? TRAIN_BYTES_MAX : 9_216)
@@ -64,9 +62,7 @@ export class DatagramSender {
   readonly #localAddress: string | undefined
   #copies = new ArrayBuffer(0)
   #copiedBytes = 0
-  /** So many of the pending datagrams have been in the queue since `#markedAtMs`. */
-  #marked = 0
-  #markedAtMs = 0
+  readonly #gauge = new QueueGauge(() => performance.now())
 
   constructor(
     socket: Socket,
@@ -88,13 +84,7 @@ export class DatagramSender {
 
   /** Whether datagrams wait for the link, because the send buffer is full. */
   get isQueueLong(): boolean {
-    if (this.pending === 0) return false
-    if (this.#marked === 0) {
-      this.#marked = this.pending
-      this.#markedAtMs = performance.now()
-    }
-    const queued = this.#socket.getSendQueueCount()
-    return queued >= LONG_QUEUE || (queued > 0 && performance.now() - this.#markedAtMs >= LONG_QUEUE_MS)
+    return this.pending > 0 && this.#gauge.measure(this.#socket.getSendQueueCount(), this.pending) === 'long'
   }
 
   /**
@@ -251,7 +241,7 @@ export class DatagramSender {
       this.sent--
       this.#onError(error)
     }
-    if (this.#marked > 0) this.#marked--
+    this.#gauge.onDone()
     if (--this.pending === 0) this.drained?.()
   }
 

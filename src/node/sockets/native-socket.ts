@@ -152,7 +152,11 @@ export class NativeSocket {
   /** Linux doubles these sizes, because it counts its own overhead against them. */
   setBuffers(receiveBytes: number, sendBytes: number): void {
     if (!this.#set(SOL_SOCKET, SO_RCVBUFFORCE, receiveBytes)) this.#set(SOL_SOCKET, SO_RCVBUF, receiveBytes)
-    if (!this.#set(SOL_SOCKET, SO_SNDBUFFORCE, sendBytes)) this.#set(SOL_SOCKET, SO_SNDBUF, sendBytes)
+    this.setSendBuffer(sendBytes)
+  }
+
+  setSendBuffer(bytes: number): void {
+    if (!this.#set(SOL_SOCKET, SO_SNDBUFFORCE, bytes)) this.#set(SOL_SOCKET, SO_SNDBUF, bytes)
   }
 
   /** Without this, the socket also receives from groups that other sockets of this host joined. */

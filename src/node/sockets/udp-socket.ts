@@ -1,4 +1,5 @@
 import { DgramAsPromised, type SocketAsPromised } from 'dgram-as-promised'
+import { NOTHING } from '../../base/async.js'
 import { optionError } from '../../base/errors.js'
 import { type Family, type InterfaceAddress, zoneOf } from '../addresses/interfaces.js'
 import { RUNTIME } from '../process/runtime.js'
@@ -116,6 +117,16 @@ function requestBuffer(bytes: number, set: (bytes: number) => unknown): void {
     if ((error as NodeJS.ErrnoException).code !== 'ERR_SOCKET_BUFFER_SIZE' || bytes <= BUFFER_BYTES_MIN) throw error
     requestBuffer(Math.floor(bytes * 0.75), set)
   }
+}
+
+/** Makes the send buffer just large enough for a train. Returns a function that restores it. */
+export function shrinkSendBuffer({ promised: { socket }, native }: UdpSocket): () => void {
+  if (!CAN_SIZE_BUFFERS) return NOTHING
+  const reportedBytes = socket.getSendBufferSize()
+  socket.setSendBufferSize(BUFFER_BYTES_MIN)
+  // Linux reports twice the size that was set.
+  if (native) return () => native.setSendBuffer(reportedBytes / 2)
+  return () => requestBuffer(SEND_BUFFER_BYTES, bytes => socket.setSendBufferSize(bytes))
 }
 
 /** Whether a socket could be bound to this endpoint of this host just now. */

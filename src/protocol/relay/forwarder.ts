@@ -62,6 +62,7 @@ export class Forwarder {
   /** Returns how many bytes of the train may leave. Control packets always do, or the clients would seem to be dead. */
   #admit(train: Uint8Array, copies: number, nowMs: number): number {
     if (kindOf(train, 0) === CONTROL) return train.length
+    this.#network.watchSendQueue?.()
     if (this.#network.isSendQueueLong) return 0
     let end = 0
     while (end < train.length && this.#budget.admitRelayed(copies, lengthOf(train, end), nowMs))

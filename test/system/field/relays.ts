@@ -62,7 +62,7 @@ export const relays: Scenario[] = [
   {
     name: 'a stalled and a killed relay exclude no client in a security group',
     needs: NEEDS,
-    seconds: 15,
+    seconds: 20,
     inFull: true,
     async play(lab) {
       const lan = lab.lan(6)

@@ -14,14 +14,11 @@ export class ServedGroup {
   readonly clients: Member[] = []
   readonly #lab: Lab
   readonly #lan: Lan<Host>
-  readonly #through: readonly string[]
   readonly #killed = new Set<Member>()
 
-  /** @param through  a command that starts each member */
-  constructor(lab: Lab, lan: Lan<Host>, through: readonly string[] = []) {
+  constructor(lab: Lab, lan: Lan<Host>) {
     this.#lab = lab
     this.#lan = lan
-    this.#through = through
   }
 
   /** The members whose processes run. */
@@ -84,7 +81,7 @@ export class ServedGroup {
 
   #start(host: Host, name: string, options: JoinOptions): Member {
     const all = { peers: PEERS, secret: SECRET, ...options }
-    return this.#lab.program(host, name, 'served.mjs', { join: all }, this.#through)
+    return this.#lab.program(host, name, 'served.mjs', { join: all })
   }
 }
 

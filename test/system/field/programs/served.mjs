@@ -1,7 +1,7 @@
 // A server like `tutti serve`, or a client with `join.voter: false`. It writes events as `tutti pipe` does.
 // Argument: JSON with `name` and the options `join`. Commands, one JSON object a line:
 //   work   keeps writing to a map, taking a lock and asking the other clients; an event `round` follows each time
-//   flood  sends as fast as it can, to the member `to` or else to all
+//   flood  sends as fast as it can for `ms`, to the member `to` or else to all
 //   stats  writes the member's stats, and the bytes that it has received from each sender
 import { createInterface } from 'node:readline'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -24,9 +24,11 @@ group.on('view', show)
 group.on('excluded', (_, reason) => write('excluded', { reason }))
 group.on('quorum', hasQuorum => write('quorum', { hasQuorum }))
 group.on('reset', () => {})
-group.on('message', ({ from, data }) => {
-  received[from.name] = (received[from.name] ?? 0) + data.length
-})
+for (const event of ['message', 'told']) {
+  group.on(event, ({ from, data }) => {
+    received[from.name] = (received[from.name] ?? 0) + data.length
+  })
+}
 
 const bus = options.voter === false ? new TopicBus(group) : undefined
 bus?.respond(`echo.${name}`, value => value)
@@ -43,8 +45,10 @@ const commands = {
       )
     }
   },
-  async flood({ to }) {
-    for (;;) await (to === undefined ? group.send(PAYLOAD) : group.tell(to, PAYLOAD))
+  async flood({ to, ms }) {
+    // A durable send would wait for the disks each time.
+    const send = () => (to === undefined ? group.send(PAYLOAD, { durable: false }) : group.tell(to, PAYLOAD))
+    for (const endMs = performance.now() + ms; performance.now() < endMs;) await send()
   },
   stats: () => write('stats', { ...group.stats(), received }),
 }
