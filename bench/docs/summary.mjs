@@ -8,6 +8,7 @@ const LINKS = {
   'fan-out': `${MAIN_PAGE}#fan-out`,
   stores: `${MAIN_PAGE}#map-writes`,
   requests: `${MAIN_PAGE}#requests`,
+  relay: `${MAIN_PAGE}#relayed-requests`,
   peers: `${MAIN_PAGE}#packet-loss-and-other-systems`,
   links: `${MAIN_PAGE}#real-links`,
   files: '#large-files',
@@ -38,6 +39,8 @@ const WORKLOADS = {
     ['requests', 'perSecond', 'rate', /bus.request/, { NATS: /^NATS/ }],
   'One request to a topic at a time':
     ['requests', 'p50Ms', 'median latency', /bus.request/, { NATS: /^NATS/ }],
+  'One relayed request at a time, encrypted':
+    ['relay', 'p50Ms', 'median latency', /relayed, encrypted/, { NATS: /^NATS.*encrypted/ }],
   'FIFO order without packet loss':
     ['peers', 'loss0', 'rate', /^tutti.*FIFO/, { 'Cyclone DDS': /^Cyclone/, JGroups: /^JGroups.*FIFO/ }],
   'Total order without packet loss':

@@ -1,13 +1,12 @@
-// A process of measure.mjs: the caller or the responder of one system.
+// A process of measure.mjs and of bench/relay: the caller or the responder of one system.
 import { latencyOf } from '../../build/bench/harness/figures.js'
 
-const { library, role, options, characters } = JSON.parse(process.argv[2])
-const text = 'x'.repeat(characters)
+const { library, role, options } = JSON.parse(process.argv[2])
 const echo = ({ id, text }) => ({ id, text })
 
 async function joined() {
   const { join } = await import('tutti')
-  return join(options.group, { ...options.join, name: role, expect: 2, waiting() {} })
+  return join(options.group, { name: role, expect: 2, waiting() {}, ...options.join })
 }
 
 /** Each function starts the responder, or returns a function that makes one request. */
@@ -26,7 +25,7 @@ const CLIENTS = {
   async nats() {
     const { connect } = await import('@nats-io/transport-node')
     // Without this option, the client captures a stack trace for each request.
-    const connection = await connect({ servers: options.url, noAsyncTraces: true })
+    const connection = await connect({ servers: options.url, tls: options.tls, noAsyncTraces: true })
     if (role === 'caller')
       return async request =>
         (await connection.request('echo.one', JSON.stringify(request), { timeout: 10_000 })).json()
@@ -42,7 +41,8 @@ const commands = {
   async connect() {
     request = await CLIENTS[library]()
   },
-  async call({ inFlight, seconds }) {
+  async call({ inFlight, seconds, characters }) {
+    const text = 'x'.repeat(characters)
     const times = []
     const beginMs = performance.now()
     const endMs = beginMs + seconds * 1_000

@@ -34,24 +34,24 @@ export async function* measure(systems, { seconds, warmUpSeconds, inFlight, char
   try {
     const callers = new Map()
     for (const system of systems) {
-      const settings = { library: system.library, options: await system.start(workspace.keep), characters }
+      const settings = { library: system.library, options: await system.start(workspace.keep) }
       const clients = ['caller', 'responder'].map(role => workspace.keep(new Forked(url, { ...settings, role })))
       await Promise.all(clients.map(client => client.ask(['connect'])))
       callers.set(system, clients[0])
-      await figuresOf(clients[0], inFlight, warmUpSeconds / 2)
+      await figuresOf(clients[0], { inFlight, characters, seconds: warmUpSeconds / 2 })
     }
     for (;;)
       yield await measureShuffled(callers, async ([system, caller]) => [
         system,
-        await figuresOf(caller, inFlight, seconds),
+        await figuresOf(caller, { inFlight, characters, seconds }),
       ])
   } finally {
     await workspace.stop()
   }
 }
 
-async function figuresOf(caller, inFlight, seconds) {
-  const { perSecond } = await caller.ask(['call', { inFlight, seconds }])
-  const { p50Ms, p99Ms } = await caller.ask(['call', { inFlight: 1, seconds }])
+async function figuresOf(caller, load) {
+  const { perSecond } = await caller.ask(['call', load])
+  const { p50Ms, p99Ms } = await caller.ask(['call', { ...load, inFlight: 1 }])
   return { p50Ms, p99Ms, perSecond }
 }
