@@ -9,7 +9,7 @@ import { measureShuffled } from '../../build/bench/harness/shuffled.js'
 import { Workspace } from '../harness/workspace.mjs'
 import { aptLine } from '../peers/packages.mjs'
 
-export const SETTINGS = { seconds: 1, warmUpSeconds: 8, characters: 200, largeCharacters: 10_000 }
+export const SETTINGS = { seconds: 1, warmUpSeconds: 12, characters: 200, largeCharacters: 10_000 }
 
 const MAIN = fileURLToPath(new URL('../../dist/src/cli/main.js', import.meta.url))
 const CLIENT = new URL('../requests/client.mjs', import.meta.url)
@@ -44,6 +44,8 @@ export async function* measure(systems, settings) {
   const workspace = new Workspace()
   const lan = Lan.of(HOSTS)
   try {
+    // TCP's packets must fit the link too.
+    for (const host of lan.hosts) host.sh('ethtool -K eth0 tso off')
     const [one, other] = PAIRS.cut.map(i => lan.hosts[i])
     lan.block([
       [one, other],
@@ -59,7 +61,9 @@ export async function* measure(systems, settings) {
       )
       await Promise.all(clients.map(client => client.ask(['connect'])))
       callers.set(system, clients[0])
-      await figuresOf(clients[0], { ...settings, seconds: settings.warmUpSeconds / 2 })
+      // The compiler optimizes a function after many calls, which one request at a time would take long to make.
+      await clients[0].ask(['call', { ...settings, inFlight: 100, seconds: settings.warmUpSeconds / 4 }])
+      await figuresOf(clients[0], { ...settings, seconds: (settings.warmUpSeconds * 3) / 8 })
     }
     for (;;)
       yield await measureShuffled(callers, async ([system, caller]) => [system, await figuresOf(caller, settings)])

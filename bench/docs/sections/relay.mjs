@@ -2,7 +2,7 @@ import { measure, SETTINGS, SYSTEMS } from '../../relay/measure.mjs'
 import { labelOf, requireServers } from '../../stores/stores.mjs'
 
 export default {
-  setUpSeconds: 60,
+  setUpSeconds: 85,
   roundSeconds: 12,
   settings: SETTINGS,
   smoke: { seconds: 0.1, warmUpSeconds: 0.2 },
