@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 import { optionError } from './base/errors.js'
 import { readPath } from './base/input/paths.js'
+import { JOINS, type JoinProgress } from './base/join-progress.js'
 import { checkNodeVersion } from './base/node-version.js'
 import type { NetworkPort } from './base/ports.js'
 import { waitingToJoin } from './group/diagnostics.js'
@@ -37,8 +38,15 @@ checkNodeVersion()
  * @throws TuttiError with a stable `code`, for example for a wrong option, an unknown interface, a port in use, a
  *   missing multicast route, a name that a live member already has, or a group on another host without `secret`.
  */
-export async function join(group: string, options: JoinOptions = {}): Promise<Group> {
-  const checked = checkOptions(group, options, defaultName(), defaultAddress)
+export function join(group: string, options: JoinOptions = {}): Promise<Group> {
+  const progress = { group }
+  const joining = checkAndJoin(progress, options)
+  JOINS.set(joining, progress)
+  return joining
+}
+
+async function checkAndJoin(progress: JoinProgress, options: JoinOptions): Promise<Group> {
+  const checked = { ...checkOptions(progress.group, options, defaultName(), defaultAddress), progress }
   return options.secret === undefined ? joinOnThisHost(checked, options) : openMember(checked, options)
 }
 
