@@ -13,6 +13,8 @@ const QUEUE_MS_MAX = 500
 const QUEUE_BYTES_MAX = 8 << 20
 /** How soon a server tries again to send what waits. */
 const RETRY_MS = 2
+/** How long it then sends, before it reads its socket again. */
+const DRAIN_MS_MAX = 10
 
 export interface ForwarderOptions {
   readonly clock: Pick<ClockPort, 'now'>
@@ -83,7 +85,8 @@ export class Forwarder {
     relabel(train, FROM_RELAY, from.tag)
     const oldest = this.#queue.at(0)
     if (oldest && (nowMs - oldest.sinceMs > QUEUE_MS_MAX || this.#queuedBytes > QUEUE_BYTES_MAX)) return 'relay'
-    const sent = oldest ? 0 : this.#send(train, from, to, nowMs)
+    // If the processor is the limit, the server reads first, because heartbeats wait in its socket too.
+    const sent = oldest || this.#network.hasBacklog ? 0 : this.#send(train, from, to, nowMs)
     if (sent === train.length) return undefined
     if (!oldest) this.#options.after(RETRY_MS, this.#drain)
     this.#queue.push({ train: new Uint8Array(train.subarray(sent)), from, to, sinceMs: nowMs })
@@ -94,6 +97,7 @@ export class Forwarder {
   readonly #drain = (): void => {
     const nowMs = this.#options.clock.now()
     const firstLeft = this.#queue.findIndex(waiting => {
+      if (this.#options.clock.now() > nowMs + DRAIN_MS_MAX) return true
       const sent = this.#send(waiting.train, waiting.from, waiting.to, nowMs)
       this.#queuedBytes -= sent
       waiting.train = waiting.train.subarray(sent)

@@ -145,6 +145,29 @@ describe('a server', () => {
     expect([port.sent.map(({ to }) => to.address), port.drops, port.timers]).toEqual([['q', 'r'], ['relay'], []])
   })
 
+  test("keeps the system's send queue short while it relays data", () => {
+    const port = new Port('a')
+    let calls = 0
+    port.inner.watchSendQueue = () => calls++
+    port.relays('p', packet(TO_RELAY, tagOf('q')))
+    expect(calls).toBe(1)
+  })
+
+  test('reads its socket first if its processor is the limit', () => {
+    const port = new Port('a')
+    port.inner.hasBacklog = true
+    for (const to of 'qrq') expect(port.relays('p', packet(TO_RELAY, tagOf(to)))).toEqual([])
+    const { unicast } = port.inner
+    port.inner.unicast = (...datagram) => {
+      port.nowMs += 6
+      unicast(...datagram)
+    }
+    port.timers.shift()!()
+    expect(port.sent).toHaveLength(2)
+    port.timers.shift()!()
+    expect([port.sent.map(({ to }) => to.address), port.timers]).toEqual([['q', 'r', 'q'], []])
+  })
+
   test('goes on relaying between the old clients when a member without the feature joins', () => {
     const port = new Port('a')
     port.install(['a', 'b', 'p', 'q', 'r', 's'], {}, FEATURES - RELAYS)

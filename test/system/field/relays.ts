@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { connect } from '../../../bench/harness/namespaces/lan.js'
 import { PrivateNetwork } from '../../../bench/harness/namespaces/private-network.js'
+import type { Line } from '../../cli/pipe-process.js'
 import type { Host } from '../lab/host.js'
 import type { Lab } from '../lab/lab.js'
 import { MAIN } from '../lab/member.js'
@@ -81,7 +82,7 @@ export const relays: Scenario[] = [
       await group.works()
       stalled.kill('SIGCONT')
       await lab.inOneView(group.members)
-      await stalled.seesVoters()
+      await stalled.eventually('votes', ({ view }) => view.members.filter(({ voter }: Line) => voter).length === 3)
 
       await group.crash(await group.busiestRelay())
       await group.works()

@@ -11,7 +11,10 @@ const SENDERS = 8
 const BITS_PER_SECOND = 1e7
 const PERIODS = 3
 const PERIOD_MS = 4_000
-/** A heartbeat and its answer may each wait this long, and still renew a lease. */
+/**
+ * A heartbeat and its answer may each wait this long, and still renew a lease. The test does not watch the leases
+ * themselves, because a busy machine ends them too.
+ */
 const QUEUE_MS_MAX = 200
 
 /** How long a packet now waits for the link of the host. */
