@@ -5,7 +5,8 @@ import { hash32 } from '../wire/checksum.js'
 import { type Control, ControlReader } from '../wire/control-codec.js'
 import { tutti } from '../wire/generated/control.js'
 import { groupTagFor } from '../wire/group-name.js'
-import { CONTROL, HEADER_BYTES, kindOf, OK, rankOf, stableOf, validateHeader, viewTagOf } from '../wire/header.js'
+import { CONTROL, HEADER_BYTES, kindOf, MAGIC, OK, rankOf, stableOf, validateHeader, viewTagOf } from '../wire/header.js'
+import { legOf, relabel, TO_RELAY } from '../wire/relayed.js'
 import type { AgreementEvent, TraceSeats } from './trace.js'
 
 /** The ranks and incarnations of the voters, the seats, the lineage and the id of each view, by its tag. */
@@ -48,8 +49,10 @@ export class AgreementTap {
   }
 
   /** Returns the events in a datagram. */
-  read(bytes: Uint8Array): readonly AgreementEvent[] {
-    if (kindOf(bytes, 0) !== CONTROL || isRoutine(bytes)) return []
+  read(sent: Uint8Array): readonly AgreementEvent[] {
+    if (kindOf(sent, 0) !== CONTROL || isRoutine(sent)) return []
+    // What a client sends through a server counts here. What the server passes on is not its own, and stays foreign.
+    const bytes = legOf(sent, 0) === TO_RELAY ? this.#restored(sent) : sent
     if (validateHeader(bytes, 0, bytes.length, this.#groupTag) !== OK) return []
     const body = this.#reader.read(bytes, 0, NOBODY)
     return body == null ? [] : this.#events(body, viewTagOf(bytes, 0), rankOf(bytes, 0))
@@ -62,6 +65,12 @@ export class AgreementTap {
     if (view === undefined || tag === this.#misledTag) return []
     this.#misledTag = tag
     return [{ event: 'misled', tag, lineage: view.lineage, view: view.id }]
+  }
+
+  #restored(relayed: Uint8Array): Uint8Array {
+    const plain = new Uint8Array(relayed)
+    relabel(plain, MAGIC, this.#groupTag)
+    return plain
   }
 
   #events(

@@ -34,6 +34,8 @@ export interface PathFaults {
   isCut: boolean
   /** A firewall has cut it, and answers that the port is closed. */
   isRejected: boolean
+  /** A lasting firewall does so. That must mislead no member. */
+  isBarred: boolean
   isMulticastCut: boolean
   isUnicastCut: boolean
   /** Longer packets are lost. */
@@ -58,6 +60,11 @@ interface Partition {
   readonly rejects: boolean
 }
 
+interface Barrier {
+  readonly paths: readonly (readonly [from: string, to: string])[]
+  readonly rejects: boolean
+}
+
 interface ScopedImpairment {
   readonly impairment: Impairment
   readonly from: ReadonlySet<string> | undefined
@@ -68,6 +75,7 @@ export class Conditions {
   readonly #always: Impairment
   readonly #cuts = new Set<Cut>()
   readonly #partitions = new Set<Partition>()
+  readonly #barriers = new Set<Barrier>()
   readonly #impairments = new Set<ScopedImpairment>()
   /** A cache by sender and receiver, because every packet needs this, and conditions seldom change. */
   readonly #ways = new Map<string, Map<string, PathFaults>>()
@@ -77,7 +85,7 @@ export class Conditions {
     this.#always = always
   }
 
-  /** Whether there are no faults besides the permanent impairment. */
+  /** Whether there are no faults besides the permanent impairment and the barriers. */
   get healed(): boolean {
     return this.#cuts.size + this.#partitions.size + this.#impairments.size === 0
   }
@@ -96,6 +104,11 @@ export class Conditions {
     return this.#begin(this.#partitions, { sides: sides.map(side => new Set(side)), rejects })
   }
 
+  /** Cuts paths as a part of the network's design: `heal` does not end that. */
+  separate(paths: Barrier['paths'], rejects: boolean): () => void {
+    return this.#begin(this.#barriers, { paths, rejects })
+  }
+
   heal(): void {
     this.#cuts.clear()
     this.#partitions.clear()
@@ -105,8 +118,8 @@ export class Conditions {
 
   way(from: string, to: string): PathFaults {
     // A thousand members have a million paths, which are usually all alike.
-    if (this.#cuts.size + this.#partitions.size === 0 && this.#areUniform) return this.#cached('', '')
-    return this.#cached(from, to)
+    const isWhole = this.#cuts.size + this.#partitions.size + this.#barriers.size === 0
+    return isWhole && this.#areUniform ? this.#cached('', '') : this.#cached(from, to)
   }
 
   get #areUniform(): boolean {
@@ -135,11 +148,13 @@ export class Conditions {
       ({ sides }) => sides.findIndex(side => side.has(from)) !== sides.findIndex(side => side.has(to)),
     )
     const isRejected = partitions.some(({ rejects }) => rejects)
-    const isCut = partitions.length > 0 || cuts.some(cut => !cut.multicastOnly && !cut.unicastOnly)
+    const barriers = [...this.#barriers].filter(({ paths }) => paths.some(([a, b]) => a === from && b === to))
+    const isBarred = barriers.some(({ rejects }) => rejects)
+    const isCut = partitions.length + barriers.length > 0 || cuts.some(cut => !cut.multicastOnly && !cut.unicastOnly)
     const isMulticastCut = isCut || cuts.some(cut => cut.multicastOnly)
     const isUnicastCut = isCut || cuts.some(cut => cut.unicastOnly)
     const clear = { bytesMax: Infinity, loss: 0, duplicate: 0, reorder: 0, corrupt: 0, delayMinMs: 0, delayMaxMs: 0 }
-    const way: PathFaults = { ...clear, isCut, isRejected, isMulticastCut, isUnicastCut }
+    const way: PathFaults = { ...clear, isCut, isRejected, isBarred, isMulticastCut, isUnicastCut }
     add(this.#always, way)
     for (const scoped of this.#impairments) {
       if (scoped.from?.has(from) === false || scoped.to?.has(to) === false) continue

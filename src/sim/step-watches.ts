@@ -15,6 +15,7 @@ import {
   viewTagOf,
 } from '../wire/header.js'
 import { CAUSAL, ORDER_RUNS, TOTAL } from '../wire/order.js'
+import { FROM_RELAY, legOf } from '../wire/relayed.js'
 
 interface SendingPort {
   readonly endpoint: Endpoint
@@ -47,6 +48,8 @@ export class StepWatches {
 
   /** Examines a packet or a train. Returns whether each receiver should miss it with probability one half. */
   see(from: SendingPort, bytes: Uint8Array): boolean {
+    // A server that passes a packet on takes no step.
+    if (legOf(bytes, 0) === FROM_RELAY) return false
     this.#meet(from, bytes)
     if (this.#watches.size === 0) return false
     const steps = this.#stepsOf(from, bytes)

@@ -4,6 +4,7 @@ import { historyOf } from '../../src/sim/checkers/history.js'
 import { paxosValidity } from '../../src/sim/checkers/paxos-validity.js'
 import { encodeControl } from '../../src/wire/control-codec.js'
 import { groupTagFor } from '../../src/wire/group-name.js'
+import { FROM_RELAY, relabel, TO_RELAY } from '../../src/wire/relayed.js'
 
 const idOf = (letter: string): Uint8Array => new Uint8Array(8).fill(letter.charCodeAt(0))
 
@@ -20,6 +21,16 @@ function whatIsWrong(closing: string, next: string): unknown[] {
   const trace = decide(2, 'y', next).map(event => ({ ...event, process: 'a' }))
   return paxosValidity.check(trace, historyOf(trace))
 }
+
+test.each([
+  ['the client that sends it', TO_RELAY, [{ event: 'decided' }]],
+  ['the server that passes it on', FROM_RELAY, []],
+])('the events of a relayed decision at %s', (_, leg, events) => {
+  const frame = { groupTag: groupTagFor('shop'), viewTag: 1, rank: 3, packetBytes: 1_400 }
+  const [packet] = encodeControl({ decide: { value: {} } }, frame)
+  relabel(packet, leg, 7)
+  expect(new AgreementTap('shop', new Map()).read(packet)).toMatchObject(events)
+})
 
 test('two surviving voters need no proposal, even if they promote a follower', () => {
   expect(whatIsWrong('ABCDEf', 'ABF')).toEqual([])

@@ -21,6 +21,11 @@ test.each([
   expect(stallsOf(confirmedMs)).toEqual([`confirmed nothing for ${stallMs} ms from ${sinceMs} ms on, during: flapping`])
 })
 
+test('the checker catches an exclusion that the cause does not excuse', () => {
+  const period = { cause: 'barriers', fromMs: 0, untilMs: 500, stallMsMax: 1_000, confirmedMs: [], excluded: ['p#1'] }
+  expect(judge(PROGRESS_CHECKERS, [period]).violations).toMatchObject([{ what: 'was excluded during: barriers' }])
+})
+
 test.each([
   ['a minority', ['c'], []],
   ['a majority', ['b', 'c'], ['progress']],

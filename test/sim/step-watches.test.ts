@@ -1,8 +1,10 @@
 import { beforeEach, expect, it } from 'vitest'
 import type { SimNetworkPort } from '../../src/sim/sim-network.js'
 import { StepWatches } from '../../src/sim/step-watches.js'
+import { encodeControl } from '../../src/wire/control-codec.js'
 import { CONTROL, DATA, finishPacket, HEADER_BYTES, SAFE, writeHeader } from '../../src/wire/header.js'
 import { CAUSAL, FIFO, ORDER_RUNS, TOTAL } from '../../src/wire/order.js'
+import { FROM_RELAY, relabel, TO_RELAY } from '../../src/wire/relayed.js'
 import { Bench } from './host.js'
 
 const VIEW = 77
@@ -31,6 +33,16 @@ beforeEach(() => {
 })
 
 const watch = (step: string) => watches.add(step, name => seen.push(`${step}: ${name}`))
+
+it('names the client that sends a relayed packet, and not the server that passes it on', () => {
+  watch('decide')
+  const [packet] = encodeControl({ decide: {} }, { groupTag: 1, viewTag: VIEW, rank: 2, packetBytes: 1_400 })
+  relabel(packet, TO_RELAY, 7)
+  watches.see(ports[2], packet)
+  relabel(packet, FROM_RELAY, 8)
+  watches.see(ports[0], packet)
+  expect(seen).toEqual(['decide: c'])
+})
 
 it('names the sender of a causal and of a safe packet, wherever in a train', () => {
   const ends = [watch('causal')]

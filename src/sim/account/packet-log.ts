@@ -18,6 +18,7 @@ export type PacketFate =
   | 'finds no process'
   | 'refused by the host'
   | 'refused by a firewall'
+  | 'refused by a gateway'
 
 export interface PacketSender {
   readonly process: string
@@ -50,6 +51,7 @@ export class PacketLog {
   readonly #namer = new PacketNamer()
   readonly #packets: LoggedPacket[] = []
   readonly #trains = new WeakMap<Uint8Array, { packets: LoggedPacket[]; packetBytes: number }>()
+  #last: { atMs: number; process: string; plain: Uint8Array; names: readonly string[] } | undefined
 
   constructor(clock: { readonly nowMs: number }, period: PacketPeriod) {
     this.#clock = clock
@@ -68,7 +70,11 @@ export class PacketLog {
     const [fromMs, toMs] = this.#period
     if (rounded(atMs) > toMs) return
     // The namer needs the earlier packets too, to know the views and to recognise repairs.
-    const names = this.#namer.namesOf(protocol, plain)
+    const last = this.#last
+    // The copies for a list of receivers are no repairs.
+    const isCopy = last?.atMs === atMs && last.process === process && Buffer.compare(last.plain, plain) === 0
+    const names = isCopy ? last.names : this.#namer.namesOf(protocol, plain)
+    this.#last = { atMs, process, plain, names }
     if (rounded(atMs) < fromMs) return
     const packets = names.map(name => ({ atMs, process, name, fates: new Map(to.map(host => [host, []])) }))
     this.#packets.push(...packets)

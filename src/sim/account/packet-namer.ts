@@ -8,6 +8,7 @@ import {
   HEADER_BYTES,
   kindOf,
   lengthOf,
+  MAGIC,
   orderOf,
   PARITY,
   rankOf,
@@ -19,6 +20,7 @@ import {
 } from '../../wire/header.js'
 import { ORDER_RUNS, ORDERS } from '../../wire/order.js'
 import { readRuns } from '../../wire/order-runs.js'
+import { ALL_CLIENTS, decodeHello, HELLO, legOf, memberOf, TO_RELAY, TRIAL } from '../../wire/relayed.js'
 import { FIRST_SEQ, serial } from '../../wire/seqno.js'
 import { beatPositionsOf } from '../../wire/short-beat.js'
 import { GroupDissector } from '../diagram/dissector.js'
@@ -51,10 +53,28 @@ export class PacketNamer {
   /** The reader is looking for a fault, and that may be a malformed packet. It must not end the run. */
   #nameOf(protocol: PacketProtocol, packet: Uint8Array): string {
     try {
-      return protocol === 'byzantine' ? this.#ofByzantine(packet) : this.#ofGroup(packet)
+      return protocol === 'byzantine' ? this.#ofByzantine(packet) : this.#ofAnyLeg(packet)
     } catch (error) {
       return withFields('malformed packet', { bytes: packet.length, error: messageOf(error) })
     }
+  }
+
+  #ofAnyLeg(packet: Uint8Array): string {
+    const leg = legOf(packet, 0)
+    if (leg === HELLO) return this.#ofHello(packet)
+    const name = this.#ofGroup(packet)
+    if (leg === MAGIC) return name
+    const tag = memberOf(packet, 0)
+    const member = tag === ALL_CLIENTS ? 'all clients' : this.#dissector.nameOf(tag)
+    return `${leg === TO_RELAY ? 'to be relayed to' : 'relayed from'} ${member}: ${name}`
+  }
+
+  #ofHello(packet: Uint8Array): string {
+    const hello = decodeHello(packet)
+    if (hello === undefined) return 'malformed hello'
+    const { kind, to, nonce, echo } = hello
+    const name = `${kind === TRIAL ? 'trial' : 'greeting'} for ${this.#dissector.nameOf(to)}`
+    return withFields(name, { nonce: nonce || undefined, echo: echo || undefined })
   }
 
   #ofGroup(packet: Uint8Array): string {

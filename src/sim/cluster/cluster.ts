@@ -1,3 +1,4 @@
+import { BEATING_CLIENTS_VIEW_MAX } from '../../wire/topology.js'
 import { lastFaultsOf } from '../account/last-faults.js'
 import { PacketLog } from '../account/packet-log.js'
 import { traceLinesOf } from '../account/remark.js'
@@ -8,6 +9,7 @@ import { type Release, THIS_RELEASE } from '../release.js'
 import { type CrashOptions, Simulation, type SimulationOptions } from '../simulation.js'
 import type { RunAccount, Verdict } from '../workload.js'
 import { type Judgement, judge } from './checker.js'
+import { ClientBarriers } from './client-barriers.js'
 import { FOUNDING_CHECKERS, FoundingAuditor } from './founding-auditor.js'
 import { describe, type Observation, type Recorded } from './history.js'
 import { LOCK_CHECKERS, LockAuditor } from './lock-auditor.js'
@@ -25,6 +27,11 @@ export interface ClusterPlan<App extends Application> {
   readonly hosts: readonly string[]
   /** Starts the application in a new process. It must call `process.join` at once. */
   run(process: HostProcess): App
+  /**
+   * What happens to clients in a run with `peers`. They meet `ClientBarriers`, unless they are 'spared'. With 'added',
+   * most such runs also get further hosts, which run the application as clients.
+   */
+  readonly clients?: 'added' | 'spared'
   readonly network?: Omit<SimulationOptions, 'seed'>
   /** By default, each process with a log has its own time of day. */
   readonly sharesClock?: boolean
@@ -57,6 +64,14 @@ interface Host<App> {
 
 const LOOK_MS = 50
 const DNS_LAGS_MS = [0, 1_000, 5_000]
+const ADDED_CLIENTS = [0, 2, 2, 3]
+/** With so many clients, they are followers. Such a run takes long, so it is rare. */
+export const CROWD = { clients: BEATING_CLIENTS_VIEW_MAX - 1, share: 0.04 }
+
+function drawClients(random: SeededRandom): string[] {
+  const length = random.chance(CROWD.share) ? CROWD.clients : random.pick(ADDED_CLIENTS)
+  return Array.from({ length }, (_, i) => `client${i + 1}`)
+}
 
 /**
  * The hosts of one simulated group. Each runs one process at a time, and keeps its disk in between. The cluster starts,
@@ -70,6 +85,7 @@ export class SimCluster<App extends Application = Application> {
   readonly foundings = new FoundingAuditor(this)
   readonly locks: LockAuditor
   readonly losses: LossAuditor
+  readonly barriers: ClientBarriers
   readonly timedWrites: TimedWrite[] = []
   /** Whether the run began with `confirm: 'majority'`. */
   readonly usesMajority: boolean
@@ -87,12 +103,15 @@ export class SimCluster<App extends Application = Application> {
   #oldStarts = 0
 
   constructor(seed: number, options: ClusterOptions, plan: ClusterPlan<App>) {
-    const { group, hosts, network } = plan
+    const { group, network } = plan
     const { peers } = options
+    const ofClients = new SeededRandom(seed).fork().fork().fork().fork().fork().fork()
+    const clients = peers && plan.clients === 'added' ? drawClients(ofClients) : []
+    const hosts = [...plan.hosts, ...clients]
     // With `peers`, a member that restarts takes the listed port again.
     this.sim = new Simulation({ reusesPorts: peers, ...network, peers, seed })
     this.sim.dns.lagMs = new SeededRandom(seed).fork().fork().fork().fork().fork().pick(DNS_LAGS_MS)
-    for (const host of hosts) if (peers) this.sim.dns.list(host)
+    for (const host of plan.hosts) if (peers) this.sim.dns.list(host)
     this.timeline = new Timeline(this.sim)
     this.#packets = options.packets && new PacketLog(this.sim, options.packets)
     if (this.#packets) this.sim.logPackets(this.#packets)
@@ -101,7 +120,9 @@ export class SimCluster<App extends Application = Application> {
     this.usesMajority = options.confirm === 'majority'
     this.#plan = plan
     const { sim, losses, foundings } = this
-    this.#site = { sim, group, options, sharesClock: plan.sharesClock, losses, foundings }
+    this.barriers = new ClientBarriers(sim, options, ofClients)
+    const barriers = plan.clients === 'spared' ? undefined : this.barriers
+    this.#site = { sim, group, options, sharesClock: plan.sharesClock, clients, barriers, losses, foundings }
     this.#congester = new Congester(this.sim, options)
     this.#upgrades = new SeededRandom(seed).fork().fork().fork().fork()
     const old = this.#isUpgrading ? this.some(this.#upgrades, hosts) : hosts
@@ -121,6 +142,11 @@ export class SimCluster<App extends Application = Application> {
   /** The processes that run now. */
   get processes(): HostProcess[] {
     return this.hosts.flatMap(host => this.process(host) ?? [])
+  }
+
+  /** The running processes with `voter: false`. */
+  get clients(): HostProcess[] {
+    return this.processes.filter(({ options }) => options.voter === false)
   }
 
   /** The applications of the running processes. */

@@ -1,3 +1,5 @@
+import { DETOUR_MS } from './client-barriers.js'
+import type { SimCluster } from './cluster.js'
 import { type ClusterFault, DISK_FAULTS } from './fault-kinds.js'
 import { TROUBLES, timeWritesBeside } from './laggard.js'
 import { CALM_MS, MOVES, type Move, type MoveSite, Moves } from './moves.js'
@@ -37,6 +39,29 @@ const RECOVERY_MS = 10_000
 /** A member that was excluded several times waits for up to 30 s. */
 const RETURN_MS = 45_000
 
+/** Longer than a group endures a broken link between two clients. */
+const BARRIERS_MS = 5_000
+/** The suspicions of earlier faults expire in this time. */
+const QUIET_MS = 2_000
+
+/**
+ * Changes the barriers between the clients of a group that has settled, if servers relay for them. All members must
+ * stay and keep writing.
+ * @param work  lets time pass while the applications make calls
+ */
+export async function drillBarriers(cluster: SimCluster, work: (ms: number) => Promise<void>): Promise<void> {
+  const { barriers, clients, progress } = cluster
+  if (!barriers.areLasting || clients.length < (barriers.hasGateways ? 1 : 2)) return
+  await cluster.mustSettle({ calmMs: QUIET_MS })
+  cluster.timeline.count('sim', 'drill: barriers between clients')
+  await progress.ofAllDuring('new barriers between clients', DETOUR_MS, async () => {
+    barriers.rearrange(cluster.hosts)
+    await work(BARRIERS_MS / 2)
+    barriers.forgetPorts()
+    await work(BARRIERS_MS / 2)
+  })
+}
+
 /** What a drill needs of a run. */
 export interface DrillSite extends Omit<MoveSite, 'watch'> {
   inflict(fault: ClusterFault, durationMs: number): Promise<void>
@@ -58,6 +83,7 @@ export class Drill {
     const { cluster, random } = this.#site
     if (!random.chance(DRILLS)) return
     await this.#recover()
+    await drillBarriers(cluster, this.#site.work)
     const lasting =
       cluster.processes[0].group!.view.members.filter(({ voter }) => voter).length > 2 ? LASTING_FAULTS : []
     const [faults, moves] = [this.#site.allowed(lasting), this.#site.allowed(MOVES)]

@@ -19,6 +19,8 @@ export const WEIGHTS = {
   'rejecting firewall': 3,
   'packet loss': 2,
   'broken link': 1,
+  'cuts between clients': 4,
+  'forgotten ports': 4,
   'deaf host': 1,
   flapping: 1,
   'long delay': 1,

@@ -159,11 +159,13 @@ export class FaultInjector<Own extends string = never> {
 
   /** Drops the faults that this run must not get now. */
   #without<Fault extends ClusterFault | Move | Own>(faults: readonly Fault[]): Fault[] {
-    const { hosts, options } = this.#cluster
+    const { hosts, options, clients, barriers } = this.#cluster
     const hasLogs = hosts.some(host => this.#cluster.logOf(host) !== undefined)
     const exemptions: Exemption<ClusterFault | Move | Own>[] = [
       { faults: ['confirm off and on'], when: !this.#cluster.usesMajority, because: 'the option is off' },
       { faults: DISK_FAULTS, when: !hasLogs, because: 'there are no disks' },
+      { faults: ['cuts between clients'], when: !options.peers || clients.length < 2, because: 'nothing is relayed' },
+      { faults: ['forgotten ports'], when: !barriers.hasGateways, because: 'no address is translated' },
       {
         faults: ['scaling in and out', 'maintenance', 'shared hosts'],
         when: options.servers !== serversOf(this.#cluster).length,
@@ -250,6 +252,14 @@ export class FaultInjector<Own extends string = never> {
     'broken link': host => {
       const others = this.#cluster.hosts.filter(other => other !== host)
       breakLink(this.#cluster, host, this.#random.pick(others), this.#random.chance(0.5))
+      return this.#last()
+    },
+    'cuts between clients': () => {
+      this.#cluster.barriers.rearrange(this.#cluster.hosts)
+      return this.#last()
+    },
+    'forgotten ports': () => {
+      this.#cluster.barriers.forgetPorts()
       return this.#last()
     },
     'deaf host': host => {

@@ -102,7 +102,7 @@ export class FoundingAuditor {
     const { sim } = this.#cluster
     const to = this.#ports.get(member)!
     const isUp = member.isActive && !to.process.isPaused && member.group!.hasQuorum
-    if (!isUp || sim.isCongested) return undefined
+    if (!isUp || sim.isCongested || to.isTranslated) return undefined
     if (from.peers !== undefined && !from.peers.addresses.includes(to.endpoint.address)) return undefined
     const ways = [sim.way(from.process.name, member.host), sim.way(member.host, from.process.name)]
     if (ways.some(way => way.isMulticastCut || way.isUnicastCut || way.bytesMax < Infinity)) return undefined

@@ -8,6 +8,7 @@ import { type Release, THIS_RELEASE } from '../release.js'
 import { rotating, rotatingNetwork } from '../rotation.js'
 import type { SimNetworkPort } from '../sim-network.js'
 import type { CrashOptions, Simulation } from '../simulation.js'
+import type { ClientBarriers } from './client-barriers.js'
 import type { LossAuditor } from './loss-auditor.js'
 import { type DeployedOptions, joinOptionsOf } from './options.js'
 
@@ -34,12 +35,16 @@ export interface ClusterSite {
   readonly sim: Simulation
   readonly group: string
   readonly sharesClock?: boolean | undefined
+  /** The hosts that the cluster has added as clients. */
+  readonly clients: readonly string[]
+  readonly barriers: ClientBarriers | undefined
   readonly losses: LossAuditor
   readonly foundings: { watch(process: HostProcess, port: SimNetworkPort): void }
   /** For the processes that start from now on. */
   options: DeployedOptions
 }
 
+const CLIENT: JoinOptions = { voter: false, log: undefined }
 const CLOCK_OFFSET_MS_MAX = 120_000
 
 /** Faults cause warnings, such as those about late packets with another secret. */
@@ -119,14 +124,15 @@ export class HostProcess {
   }
 
   async #join(own: JoinOptions, opener: typeof openGroup): Promise<Group> {
-    const { sim, group: name, options: cluster, losses, foundings } = this.#site
-    const { logger = SILENT, ...stated } = joinOptionsOf(cluster, own)
+    const { sim, group: name, options: cluster, losses, foundings, clients, barriers } = this.#site
+    const { logger = SILENT, ...stated } = joinOptionsOf(cluster, { ...own, ...(clients.includes(this.host) && CLIENT) })
     const options = { name: this.host, ...stated, logger: losses.listen(this.id, logger) }
     this.options = options
     this.#hasLife = true
     // `peers` lists the hosts of the servers.
     if (cluster.peers && options.voter !== false) sim.dns.list(this.host)
     else sim.dns.unlist(this.host)
+    if (options.voter === false) barriers?.add(this.host)
     // Without logs, only the clocks keep tokens rising when all members restart.
     if (options.log !== undefined && !this.#site.sharesClock) this.#skewClock()
     const group = await sim.launch(this.host, name, options, (group, given, ports) => {

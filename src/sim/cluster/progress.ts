@@ -12,12 +12,15 @@ export interface WatchedPeriod {
   readonly stallMsMax: number
   /** When enough members with a quorum had each had another safe message confirmed, in rising order. */
   readonly confirmedMs: readonly number[]
+  /** The processes that were excluded, if the cause excuses no exclusion. */
+  readonly excluded?: readonly string[]
 }
 
 export const PROGRESS_CHECKERS: WorkloadCheckers<readonly WatchedPeriod[]> = {
   /** No stall outlasts the bound of its period, even if the group recovers afterwards. */
   *progress(periods) {
-    for (const { cause, fromMs, untilMs, stallMsMax, confirmedMs } of periods) {
+    for (const { cause, fromMs, untilMs, stallMsMax, confirmedMs, excluded = [] } of periods) {
+      for (const process of excluded) yield { process, atMs: untilMs, what: `was excluded during: ${cause}` }
       const times = [fromMs, ...confirmedMs, untilMs]
       for (const [i, sinceMs] of times.slice(0, -1).entries()) {
         const stallMs = Math.round(times[i + 1] - sinceMs)
@@ -75,6 +78,17 @@ export class ProgressMonitor {
 
   constructor(cluster: Watched) {
     this.#cluster = cluster
+  }
+
+  /** Demands progress of every member, and that none is excluded. The group must have settled. */
+  async ofAllDuring(cause: string, stallMsMax: number, act: () => Promise<void>): Promise<void> {
+    const { processes } = this.#cluster
+    const incarnations = processes.map(({ group }) => group!.self.incarnation)
+    await this.during(cause, stallMsMax, act, processes.length)
+    const isMissed = (incarnation: string): boolean =>
+      processes.some(({ group }) => !group!.view.members.some(member => member.incarnation === incarnation))
+    const excluded = processes.filter((_, i) => isMissed(incarnations[i])).map(({ id }) => id)
+    this.periods.push({ ...this.periods.pop()!, excluded })
   }
 
   /** @param hostsMin  it counts as progress once this many hosts have had a message confirmed */

@@ -18,13 +18,16 @@ import {
   flagsOf,
   HEADER_BYTES,
   kindOf,
+  MAGIC,
   orderOf,
   rankOf,
   readU32,
   seqOf,
   viewTagOf,
 } from '../../wire/header.js'
+import { MEMBERS_MAX } from '../../wire/limits.js'
 import { CAUSAL, ORDER_RUNS } from '../../wire/order.js'
+import { HELLO, legOf, memberTagOf } from '../../wire/relayed.js'
 import { distance, FIRST_SEQ, plus } from '../../wire/seqno.js'
 import { beatPositionsOf } from '../../wire/short-beat.js'
 import type { PacketType } from './marks.js'
@@ -136,8 +139,17 @@ export class GroupDissector implements Dissector {
   readonly #sent = new Recent<string, Dissected>(PACKETS_MAX)
   /** By tag. */
   readonly #views = new Recent<number, DecidedView>(VIEWS_MAX)
+  /** By the tag of a member. */
+  readonly #names = new Recent<number, string>(MEMBERS_MAX)
 
+  /** The name of the member that a relayed packet or a hello means, or else its tag. */
+  nameOf(tag: number): string {
+    return this.#names.get(tag) ?? (tag >>> 0).toString(16)
+  }
+
+  /** A relayed packet is taken for the plain one. */
   dissect(packet: Uint8Array): Dissected {
+    if (legOf(packet, 0) === HELLO) return { type: 'status', label: 'hello' }
     const view = this.#views.get(viewTagOf(packet, 0))
     if (kindOf(packet, 0) === CONTROL) {
       const control = this.#control.read(packet, 0, NOBODY)
@@ -149,6 +161,8 @@ export class GroupDissector implements Dissector {
     }
     const key = keyOf(packet, rankOf(packet, 0), seqOf(packet, 0))
     const first = this.#sent.get(key)
+    // A client sends the same packet to the servers, and through one of them.
+    if (first !== undefined && legOf(packet, 0) !== MAGIC) return first
     if (first !== undefined) return { ...first, type: 'repair', label: `repair ${first.label}` }
     const dissected = { ...ofStream(packet), ...(view && { viewId: view.id, ...streamInView(packet, view) }) }
     this.#sent.set(key, dissected)
@@ -158,6 +172,7 @@ export class GroupDissector implements Dissector {
   #noteView({ tag, lineage, id, members }: tutti.View.$Properties): void {
     if (this.#views.has(tag!)) return
     const names = members!.map(({ name }) => name!)
+    for (const { incarnation, name } of members!) this.#names.set(memberTagOf(toHex(incarnation!)), name!)
     const vectors = names.map(() => new Float64Array(names.length))
     this.#views.set(tag!, { key: viewKey(toHex(lineage!), id!), id: id!, names, vectors })
   }

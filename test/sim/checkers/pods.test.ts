@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { judge } from '../../../src/sim/cluster/checker.js'
 import { FOUNDING_CHECKERS, type Search } from '../../../src/sim/cluster/founding-auditor.js'
-import { POD_CHECKERS, SORTED_OUT_MS } from '../../../src/sim/workloads/pods/checkers.js'
+import { POD_CHECKERS, SORTED_OUT_MS, TURN_MS } from '../../../src/sim/workloads/pods/checkers.js'
 import type { JudgedPods } from '../../../src/sim/workloads/pods/history.js'
 
 describe('no-second-group', () => {
@@ -40,7 +40,7 @@ describe('the checkers of pods', () => {
     waits: [{ process: 'q', atMs: 6_000, reason: 'network', members: ['p'] }],
     resumptions: [],
     serverFailures: [],
-    cuts: [{ fromMs: 0, untilMs: LATE_MS + 5_000, cutFrom }],
+    cuts: [{ fromMs: 0, untilMs: LATE_MS + 9_000, isRelayed: false, cutFrom }],
     hasLogs: false,
     lossesMs: [],
     copies: new Map([['p', new Set(['tea'])]]),
@@ -48,6 +48,16 @@ describe('the checkers of pods', () => {
   const empty = new Map([['p', new Set<string>()]])
   const excluded = (reason, atMs = 8_000) => ({ exclusions: [{ process: 'q', atMs, reason }] })
   const told = (reason, ...members: string[]) => ({ waits: [{ process: 'q', atMs: 6_000, reason, members }] })
+  const displaced = (process: string, afterMs: number) => ({
+    exclusions: [...good.exclusions, { process, atMs: 4_000 + afterMs, reason: 'silent' as const }],
+  })
+  const writesOf = (process: string, ...timesMs: number[]) => timesMs.map(atMs => ({ process, atMs, key: 'tea' }))
+  /** `p` writes throughout, and `q` at these times. */
+  const relayed = (...timesMs: number[]) => ({
+    cuts: [{ fromMs: 1_000, untilMs: 8_000, isRelayed: true, cutFrom }],
+    writes: [...writesOf('p', 500, 2_000, 4_000, 6_000), ...writesOf('q', ...timesMs)],
+    exclusions: [],
+  })
 
   test.each<[string, Partial<JudgedPods>, ...string[]]>([
     ['a good history', {}],
@@ -66,6 +76,16 @@ describe('the checkers of pods', () => {
     ['a wait for another reason', told('view-change', 'p'), 'cut-named'],
     ['a working link that is called broken', told('network', 'p', 'a'), 'cut-named'],
     ['endless exclusions', excluded('silent', LATE_MS), 'cut-settles'],
+    ['a turn', displaced('p', TURN_MS)],
+    ['an early turn', displaced('p', TURN_MS - 1), 'cut-settles'],
+    ['a turn that displaces another member', displaced('r', TURN_MS), 'cut-settles'],
+    ['a turn despite two links', { ...displaced('p', TURN_MS), ...told('network', 'p', 'p') }, 'cut-settles'],
+    ['relayed clients that keep writing', relayed(500, 2_000, 4_000, 6_000)],
+    ['a relayed client that joins late', relayed(6_000)],
+    ['a relayed client that is told of its link', relayed(), 'cut-named'],
+    ['a relayed client that pauses when the links break', relayed(500, 4_000, 6_000), 'cut-named'],
+    ['a relayed client that stops writing', relayed(500, 2_000, 4_000), 'cut-named'],
+    ['an exclusion of a relayed client', { ...relayed(6_000), ...excluded('silent', 2_000) }, 'cut-settles'],
     ['a group without a working client', { writes: [] }, 'cut-named', 'cut-settles'],
   ])('judge %s', (_, changes, ...checkers) => {
     expect(judge(POD_CHECKERS, { ...good, ...changes }).violations.map(({ checker }) => checker)).toEqual(checkers)

@@ -2,6 +2,7 @@ import type { View } from '../../../base/types.js'
 import type { JoinOptions } from '../../../runtime/join-options.js'
 import { judge } from '../../cluster/checker.js'
 import { type OwnVerdict, SimCluster } from '../../cluster/cluster.js'
+import { drillBarriers } from '../../cluster/drill.js'
 import { FaultInjector } from '../../cluster/faults.js'
 import { type ClusterOptions, namesOf, sizeOf } from '../../cluster/options.js'
 import type { HostProcess } from '../../cluster/process.js'
@@ -132,6 +133,7 @@ class FeedRun implements FeedStage {
       if (random.chance(0.6)) await cluster.mustSettle()
     }
     await cluster.mustSettle()
+    await drillBarriers(cluster, ms => this.#work(ms))
     await this.#work(200)
     this.isCalm = true
     await cluster.mustSettle({ calmMs: 300 })

@@ -9,10 +9,10 @@ export interface OutagePlan extends OutageScope {
   readonly hasUpgrade: boolean
   /** The last of the servers is a witness. */
   readonly hasWitness: boolean
-  /** All servers are witnesses, as with `tutti serve`, and there are two clients. */
+  /** All servers are witnesses, as with `tutti serve`, and one more client is there from the start. */
   readonly isServed: boolean
-  /** A member with `voter: false` and without a log uses the map and the lock too. */
-  readonly hasClient: boolean
+  /** The members with `voter: false` and without a log that join after the founding. They use the map and the lock. */
+  readonly clients: number
   /** Hosts beyond `servers`, which start after the founding. */
   readonly extraPods: number
   /** Each process has a new name, as without the option `name`. Otherwise it has that of its host. */
@@ -41,7 +41,8 @@ export function planOf(random: SeededRandom, options: ClusterOptions): OutagePla
     hasUpgrade: release !== undefined && upgrade,
     hasWitness: servers > 2 && random.chance(0.25),
     isServed: false,
-    hasClient: random.chance(0.25),
+    // With `peers`, barriers between clients need two of them.
+    clients: options.peers ? random.pick([0, 1, 2, 2]) : Number(random.chance(0.25)),
     extraPods: votersMax === undefined ? Number(random.chance(0.2)) : votersMax - servers + 1 + random.below(3),
     hasNewNames: random.chance(0.3),
     reusesPorts: random.chance(0.7),
@@ -56,5 +57,5 @@ export function planOf(random: SeededRandom, options: ClusterOptions): OutagePla
     failureTimeoutMs: hasLogs && size === 'servers' && random.chance(0.3) ? 2_500 : undefined,
   }
   const mayBeServed = plan.hasWitness && hasLogs && size === 'servers'
-  return mayBeServed && random.chance(0.5) ? { ...plan, isServed: true, hasClient: true } : plan
+  return mayBeServed && random.chance(0.5) ? { ...plan, isServed: true, clients: Math.max(1, plan.clients) } : plan
 }

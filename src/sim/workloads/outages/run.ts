@@ -1,3 +1,4 @@
+import { drillBarriers } from '../../cluster/drill.js'
 import { DISK_RETRY_MS } from '../../cluster/faults.js'
 import type { ClusterOptions } from '../../cluster/options.js'
 import { tally } from '../../cluster/timeline.js'
@@ -58,11 +59,11 @@ class OutagesRun {
 
   async #outages(): Promise<void> {
     const site = this.#site
-    const { extraPods, hasClient, isServed, outages } = site.plan
+    const { extraPods, clients, isServed, outages } = site.plan
     await this.#schedule.found()
     if (isServed) site.start(site.add('client'))
     if (!(await this.#recover(true))) return
-    if (hasClient) site.start(site.add('client'))
+    for (let i = 0; i < clients; i++) site.start(site.add('client'))
     for (let i = 0; i < extraPods; i++) site.start(site.add(site.serverRole))
     if (extraPods > 0 && !(await this.#observe())) return
     for (let i = 1; i <= outages; i++) {
@@ -71,6 +72,7 @@ class OutagesRun {
     }
     // The view without the last joiner must reach all members, and a member must notice that its disk has room again.
     await site.sim.run(DISK_RETRY_MS)
+    if (site.cluster.isInOneView) await drillBarriers(site.cluster, ms => site.sim.run(ms))
   }
 
   /**
@@ -157,7 +159,7 @@ function figuresOf(plan: OutagePlan, history: OutageHistory): Record<string, num
     'runs without a stated size': Number(plan.size === 'none'),
     'runs with a witness': Number(plan.hasWitness),
     'runs with only witnesses as servers': Number(plan.isServed),
-    'runs with a client': Number(plan.hasClient),
+    'runs with a client': Number(plan.clients > 0),
     'runs with extra pods': Number(plan.extraPods > 0),
     'the group must continue': count('continue'),
     'the group must wait': count('wait'),

@@ -38,12 +38,14 @@ const COMMON_FAULTS = CLUSTER_FAULTS.filter(fault => !EXEMPTIONS.some(({ faults 
 export const OUTAGE_FAULTS = [...new Set([...OWN_FAULTS, ...COMMON_FAULTS])]
 export type OutageFault = (typeof OUTAGE_FAULTS)[number]
 
-/** How much more often than others a fault is drawn. These end in a lost quorum, or mix two releases. */
+/** How much more often than others a fault is drawn. These end in a lost quorum, or are seldom possible. */
 const WEIGHTS: Partial<Record<OutageFault, number>> = {
   'crash of several': 2,
   'loss during maintenance': 3,
   reboot: 2,
   'reboot with a late link': 2,
+  'cuts between clients': 3,
+  'forgotten ports': 3,
   'rolling upgrade': 8,
   'older joiner': 8,
 }
@@ -141,6 +143,8 @@ export class OutageSchedule {
       'full disk': plan.hasLogs,
       'slow disk': plan.hasLogs,
       'broken link': cluster.hosts.length > 1,
+      'cuts between clients': cluster.options.peers === true && cluster.clients.length > 1,
+      'forgotten ports': cluster.barriers.hasGateways,
       'rejecting firewall': cluster.hosts.length > 1,
       'lost disk': plan.hasLogs && takesBlankDisk,
       'rolling upgrade': plan.hasUpgrade && hasOld,

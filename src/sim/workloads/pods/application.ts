@@ -5,7 +5,7 @@ import type { Application, HostProcess } from '../../cluster/process.js'
 import type { Timeline } from '../../cluster/timeline.js'
 import type { PodEvent, PodHistory } from './history.js'
 
-const WRITE_MS = 700
+export const WRITE_MS = 700
 /** The codes with which a write may fail while members come and go. */
 const WRITE_FAILURES = ['ERR_TUTTI_FATE_UNKNOWN', 'ERR_TUTTI_EXCLUDED', 'ERR_TUTTI_LEFT']
 

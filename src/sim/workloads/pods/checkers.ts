@@ -1,5 +1,7 @@
 import type { ExclusionReason } from '../../../base/types.js'
-import { at, type WorkloadCheckers } from '../../cluster/checker.js'
+import { at, type Finding, type WorkloadCheckers } from '../../cluster/checker.js'
+import { DETOUR_MS } from '../../cluster/client-barriers.js'
+import { WRITE_MS } from './application.js'
 import type { JudgedPods, LastingCut, PodEvent, PodExclusion } from './history.js'
 
 /** A member learns of its exclusion within this time after the cause, even behind a partition. */
@@ -8,6 +10,8 @@ const CAUSE_MS = 60_000
 const PAUSE_MS = 5_000
 /** The time in which a group sorts out a set of broken links. */
 export const SORTED_OUT_MS = 25_000
+/** A member waits at least this long for the only one that it does not reach. */
+export const TURN_MS = 30_000
 
 function isTrue({ process, atMs, reason }: PodExclusion, history: JudgedPods): boolean {
   const isWithin = (ms: number, event: PodEvent): boolean => event.atMs <= atMs && atMs - event.atMs <= ms
@@ -30,6 +34,28 @@ const lateIn =
   ({ atMs }: PodEvent): boolean =>
     atMs >= fromMs + SORTED_OUT_MS && atMs <= untilMs
 
+/** A client that has joined during the cut owes writes from its first one on. */
+function* pausesOf(process: string, writes: readonly PodEvent[], { fromMs, untilMs }: LastingCut): Generator<Finding> {
+  const times = writes.map(({ atMs }) => atMs).filter(atMs => atMs >= fromMs && atMs <= untilMs)
+  if (times.length === 0 || writes[0].atMs < fromMs) times.unshift(fromMs)
+  for (const [i, sinceMs] of times.entries()) {
+    const atMs = times[i + 1] ?? untilMs
+    if (atMs - sinceMs > WRITE_MS + DETOUR_MS)
+      yield { process, atMs, what: `wrote nothing for ${Math.round(atMs - sinceMs)} ms, although servers relay` }
+  }
+}
+
+/** Whether a member has made way for one that has been kept out for TURN_MS, and was waiting for it alone. */
+function isTurn({ process, atMs }: PodEvent, { exclusions, waits }: JudgedPods): boolean {
+  const lastOfEach = <Event extends PodEvent>(events: readonly Event[]): Event[] => [
+    ...new Map(events.filter(each => each.atMs < atMs).map(each => [each.process, each])).values(),
+  ]
+  return lastOfEach(exclusions).some(({ process: waiter, atMs: sinceMs }) => {
+    const wait = lastOfEach(waits).find(each => each.process === waiter && each.atMs > sinceMs)
+    return atMs - sinceMs >= TURN_MS && wait?.reason === 'network' && wait.members.join() === process.split('#')[0]
+  })
+}
+
 export const POD_CHECKERS: WorkloadCheckers<JudgedPods> = {
   /** Every copy has every confirmed write. Without logs, the end of all pods or a warning excuses earlier writes. */
   *'no-lost-write'({ writes, copies, hasLogs, endsMs, lossesMs }) {
@@ -48,11 +74,16 @@ export const POD_CHECKERS: WorkloadCheckers<JudgedPods> = {
       yield { process, atMs, what: `was excluded with the reason '${reason}', which does not apply` }
   },
 
-  /** Beside lasting cuts, each client either writes, or is told of a link of its own that is broken. */
+  /**
+   * Beside lasting cuts, each client keeps writing if servers relay. Otherwise it either writes, or is told of a link
+   * of its own that is broken.
+   */
   *'cut-named'({ cuts, writes, waits }) {
     for (const cut of cuts) {
       for (const [process, unreached] of cut.cutFrom) {
-        if (writes.some(write => write.process === process && lateIn(cut)(write))) continue
+        const own = writes.filter(write => write.process === process)
+        if (cut.isRelayed) yield* pausesOf(process, own, cut)
+        if (cut.isRelayed || own.some(lateIn(cut))) continue
         const wait = waits.findLast(each => each.process === process && each.atMs <= cut.untilMs)
         const names = wait?.reason === 'network' ? wait.members : []
         if (names.length > 0 && names.every(name => unreached.includes(name))) continue
@@ -62,12 +93,21 @@ export const POD_CHECKERS: WorkloadCheckers<JudgedPods> = {
     }
   },
 
-  /** Beside lasting cuts, the exclusions end, and at least one client keeps working. */
-  *'cut-settles'({ cuts, exclusions, writes }) {
+  /**
+   * Lasting cuts exclude nobody if servers relay. Otherwise the exclusions end, except for those of a turn, and at
+   * least one client keeps working.
+   */
+  *'cut-settles'(history) {
+    const { cuts, exclusions, writes } = history
     for (const cut of cuts) {
-      for (const { process, atMs } of exclusions.filter(lateIn(cut)).slice(0, 1))
-        yield { process, atMs, what: `was still excluded ${Math.round(atMs - cut.fromMs)} ms after the links broke` }
-      if (!writes.filter(lateIn(cut)).some(({ process }) => cut.cutFrom.has(process)))
+      const during = exclusions.filter(({ atMs }) => atMs >= cut.fromMs && atMs <= cut.untilMs)
+      // After a turn, the links of the member that has entered are sorted out.
+      const turns = during.filter(exclusion => isTurn(exclusion, history))
+      const followsTurn = ({ atMs }: PodEvent): boolean => turns.some(turn => atMs >= turn.atMs && atMs < turn.atMs + SORTED_OUT_MS)
+      const wrong = cut.isRelayed ? during : during.filter(each => lateIn(cut)(each) && !followsTurn(each))
+      for (const { process, atMs } of wrong.slice(0, 1))
+        yield { process, atMs, what: `was excluded ${Math.round(atMs - cut.fromMs)} ms after the links broke` }
+      if (!cut.isRelayed && !writes.filter(lateIn(cut)).some(({ process }) => cut.cutFrom.has(process)))
         yield { process: 'the group', atMs: cut.untilMs, what: 'confirmed no write of a client beside broken links' }
     }
   },

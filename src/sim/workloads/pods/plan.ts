@@ -1,4 +1,5 @@
 import type { JoinOptions } from '../../../runtime/join-options.js'
+import { CROWD } from '../../cluster/cluster.js'
 import type { ClusterOptions } from '../../cluster/options.js'
 import type { SeededRandom } from '../../random.js'
 
@@ -36,10 +37,10 @@ const OPTIONS: Readonly<Record<Form, JoinOptions>> = {
   served: { witness: true, receive: true },
 }
 const CLIENTS: Readonly<Record<Form, readonly number[]>> = {
-  scaling: [0, 0, 1],
+  scaling: [0, 0, 1, 2],
   continuing: [0],
-  deployment: [0, 1],
-  stateful: [0, 1],
+  deployment: [0, 1, 2],
+  stateful: [0, 1, 2],
   served: [2, 3],
 }
 
@@ -65,7 +66,7 @@ export function planOf(options: ClusterOptions, random: SeededRandom): PodPlan {
     form,
     cluster,
     server: { failureTimeoutMs: FAILURE_TIMEOUT_MS, ...OPTIONS[form] },
-    clients: random.pick(CLIENTS[form]),
+    clients: form !== 'continuing' && random.chance(CROWD.share) ? CROWD.clients : random.pick(CLIENTS[form]),
     loss: random.pick([0, 0, 0.005, 0.02]),
     dnsLagMs: random.pick([0, 1_000, 5_000, 5_000, 30_000]),
     reusesAddresses: random.chance(0.5),

@@ -1,5 +1,5 @@
 import { judge } from '../../cluster/checker.js'
-import { type OwnVerdict, SimCluster } from '../../cluster/cluster.js'
+import { CROWD, type OwnVerdict, SimCluster } from '../../cluster/cluster.js'
 import type { ClusterOptions } from '../../cluster/options.js'
 import type { HostProcess } from '../../cluster/process.js'
 import { clusterWorkload } from '../../cluster/workload.js'
@@ -13,6 +13,7 @@ import { hasLogs, planOf } from './plan.js'
 import { STEPS } from './steps.js'
 
 const STEPS_PER_RUN = 3
+const STEPS_OF_CROWD = 2
 const CLIENT = { voter: false, servers: undefined, log: undefined }
 /** How long DNS stays stuck after a step. */
 const STUCK_MS = 8_000
@@ -71,7 +72,7 @@ class PodsRun {
     for (let i = 0; i < plan.clients; i++) pods.start('client')
     await pods.settle()
     const steps = Object.entries(STEPS).filter(([, { isFor }]) => isFor?.(plan.form) ?? true)
-    for (let i = 0; i < STEPS_PER_RUN; i++) {
+    for (let left = plan.clients < CROWD.clients ? STEPS_PER_RUN : STEPS_OF_CROWD; left > 0; left--) {
       const [name, { act, survivesStuckDns }] = random.pick(steps)
       const unstick = survivesStuckDns && random.chance(0.2) ? this.#stickDns() : undefined
       cluster.timeline.count('sim', `step: ${name}`)

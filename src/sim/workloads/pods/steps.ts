@@ -1,4 +1,3 @@
-import { breakLink } from '../../cluster/faults.js'
 import { SORTED_OUT_MS } from './checkers.js'
 import type { Orchestrator } from './orchestrator.js'
 import { type Form, hasLogs, scales } from './plan.js'
@@ -16,6 +15,9 @@ const lacksLogs = (form: Form): boolean => !hasLogs(form)
 const CUT_CLIENTS_MIN = 6
 const ENTRY_MS = 60_000
 const CUT_MS = SORTED_OUT_MS + 10_000
+/** Longer than a group endures a broken link between two clients. */
+const RELAYED_MS = 10_000
+const QUIET_MS = 4_000
 
 export const STEPS: Readonly<Record<string, PodStep>> = {
   'rolling update': {
@@ -196,16 +198,21 @@ export const STEPS: Readonly<Record<string, PodStep>> = {
     isFor: form => !scales(form),
     async act(pods) {
       const { random, cluster } = pods
-      const old = pods.pods('client')
-      const added = Array.from({ length: CUT_CLIENTS_MIN + random.below(4) - old.length }, () => pods.start('client'))
+      // The late policies and the pauses of the last step must not be taken for effects of this one.
+      cluster.heal()
+      await cluster.mustSettle({ calmMs: QUIET_MS })
+      const length = Math.max(0, CUT_CLIENTS_MIN + random.below(4) - pods.pods('client').length)
+      const added = Array.from({ length }, () => pods.start('client'))
+      const isRelayed = cluster.options.peers === true && !cluster.processes.some(({ isOld }) => isOld)
       if (random.chance(0.5)) await pods.settle()
-      const clients = [...old, ...added]
-      const cutFrom = cutAmong(pods, clients)
+      cluster.barriers.rearrange(cluster.hosts)
+      const cutFrom = new Map(cluster.clients.map(({ id, host }) => [id, cluster.barriers.cutFrom(host)]))
+      const cutMs = cluster.sim.nowMs
       // Broken links show only after a client has entered, and DNS may keep it from the servers until then.
       await cluster.sim.runUntil(() => added.every(pod => cluster.process(pod)!.group !== undefined), ENTRY_MS)
-      const fromMs = cluster.sim.nowMs
-      await cluster.sim.run(CUT_MS)
-      pods.history.cuts.push({ fromMs, untilMs: cluster.sim.nowMs, cutFrom })
+      const fromMs = isRelayed ? cutMs : cluster.sim.nowMs
+      await (isRelayed ? changeBarriers(pods) : cluster.sim.run(CUT_MS))
+      pods.history.cuts.push({ fromMs, untilMs: cluster.sim.nowMs, isRelayed, cutFrom })
       cluster.heal()
       await pods.settle()
       await Promise.all(added.map(pod => pods.delete(pod)))
@@ -213,25 +220,16 @@ export const STEPS: Readonly<Record<string, PodStep>> = {
   },
 }
 
+async function changeBarriers(pods: Orchestrator): Promise<void> {
+  const { barriers, hosts, sim } = pods.cluster
+  await pods.wait(300, 2_000, RELAYED_MS)
+  barriers.forgetPorts()
+  await pods.wait(0, 300, 2_000)
+  barriers.rearrange(hosts)
+  await sim.run(RELAYED_MS)
+}
+
 function pauseCoordinator(pods: Orchestrator, ms: number): void {
   const { members } = pods.cluster.processes[0].group!.view
   pods.pause(pods.random.chance(0.8) ? members.find(({ voter }) => voter)!.name : pods.random.pick(members).name, ms)
-}
-
-/** Cuts all links among the clients, those between two sets of them, or some at random. */
-function cutAmong({ random, cluster }: Orchestrator, clients: readonly string[]): Map<string, string[]> {
-  const side = cluster.some(random, clients)
-  const isCut = random.pick<(a: string, b: string) => boolean>([
-    () => true,
-    (a, b) => side.includes(a) !== side.includes(b),
-    () => random.chance(0.3),
-  ])
-  const pairs = clients.flatMap((a, i) => clients.slice(i + 1).map(b => [a, b])).filter(([a, b]) => isCut(a, b))
-  for (const pair of pairs) {
-    const [from, to] = cluster.shuffled(random, pair)
-    breakLink(cluster, from, to, random.chance(0.8))
-  }
-  const othersOf = (client: string): string[] =>
-    pairs.filter(pair => pair.includes(client)).flatMap(pair => pair.filter(each => each !== client))
-  return new Map(clients.map(client => [cluster.process(client)!.id, othersOf(client)]))
 }

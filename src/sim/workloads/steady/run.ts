@@ -59,6 +59,8 @@ class SteadyRun {
         group: 'steady',
         errorsBreak: 'steady-progress',
         hosts,
+        // The bounds are those of direct paths.
+        clients: 'spared',
         network: { latencyMs: LATENCY_MS, receiveBufferBytes },
         run: process => new SteadyApplication(process, this.#cluster.timeline, this.#optionsOf(process.host)),
       },

@@ -43,6 +43,7 @@ class TopicsRun {
         group: 'topics',
         errorsBreak: 'topic-termination',
         hosts: this.#servers,
+clients: 'added',
         run: process => this.#run(process),
       },
     )
