@@ -13,8 +13,11 @@ interface Layout {
   between(a: string, b: string): Path[]
 }
 
-/** The longest pause in the writes of a client, when barriers change in a healthy group. */
-export const DETOUR_MS = 1_500
+/**
+ * The longest pause in the writes of a client, when barriers change in a healthy group. Followers test a path at most
+ * once a second, and the two ends of a one-way cut find it one after the other.
+ */
+export const DETOUR_MS = 2_500
 /** The share of the runs that begin with cuts. */
 const CUT_RUNS = 0.6
 /** The share of the clients of a run that are behind an address translator. */

@@ -40,7 +40,7 @@ const RECOVERY_MS = 10_000
 const RETURN_MS = 45_000
 
 /** Longer than a group endures a broken link between two clients. */
-const BARRIERS_MS = 5_000
+const BARRIERS_MS = 5_500
 /** The suspicions of earlier faults expire in this time. */
 const QUIET_MS = 2_000
 
@@ -56,9 +56,9 @@ export async function drillBarriers(cluster: SimCluster, work: (ms: number) => P
   cluster.timeline.count('sim', 'drill: barriers between clients')
   await progress.ofAllDuring('new barriers between clients', DETOUR_MS, async () => {
     barriers.rearrange(cluster.hosts)
-    await work(BARRIERS_MS / 2)
+    await work(DETOUR_MS)
     barriers.forgetPorts()
-    await work(BARRIERS_MS / 2)
+    await work(BARRIERS_MS - DETOUR_MS)
   })
 }
 

@@ -83,7 +83,7 @@ describe('the checkers of pods', () => {
     ['relayed clients that keep writing', relayed(500, 2_000, 4_000, 6_000)],
     ['a relayed client that joins late', relayed(6_000)],
     ['a relayed client that is told of its link', relayed(), 'cut-named'],
-    ['a relayed client that pauses when the links break', relayed(500, 4_000, 6_000), 'cut-named'],
+    ['a relayed client that pauses when the links break', relayed(500, 4_500, 6_000), 'cut-named'],
     ['a relayed client that stops writing', relayed(500, 2_000, 4_000), 'cut-named'],
     ['an exclusion of a relayed client', { ...relayed(6_000), ...excluded('silent', 2_000) }, 'cut-settles'],
     ['a group without a working client', { writes: [] }, 'cut-named', 'cut-settles'],
