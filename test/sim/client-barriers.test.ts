@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest'
 import { PacketLog } from '../../src/sim/account/packet-log.js'
+import { judge } from '../../src/sim/cluster/checker.js'
 import { SimCluster } from '../../src/sim/cluster/cluster.js'
 import { drillBarriers } from '../../src/sim/cluster/drill.js'
 import type { ClusterOptions } from '../../src/sim/cluster/options.js'
+import { PROGRESS_CHECKERS } from '../../src/sim/cluster/progress.js'
 import { THIS_RELEASE } from '../../src/sim/release.js'
 
 const CLIENTS = ['p', 'q', 'r']
@@ -65,6 +67,16 @@ test.each([1, 2, 3])('all members keep writing in the drill of seed %i', { tags:
   await cluster.sim.run(500)
   expect(cluster.progress.periods).toHaveLength(1)
   expect([...cluster.timeline.errors, ...cluster.check()]).toEqual([])
+})
+
+test('a client that changes its address behind a gateway stays, and keeps writing', async () => {
+  const cluster = await clusterOf(2)
+  expect(cluster.sim.faults.spans.map(({ fault }) => fault)).toContain('q behind the gateway 198.51.100.1')
+  await cluster.progress.ofAllDuring('a move', 600, () => {
+    cluster.sim.move('q')
+    return cluster.sim.run(1_500)
+  })
+  expect(judge(PROGRESS_CHECKERS, cluster.progress.periods).violations).toEqual([])
 })
 
 test('a trace names hellos, and both legs of a relayed packet', async () => {

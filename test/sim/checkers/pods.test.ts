@@ -51,6 +51,7 @@ describe('the checkers of pods', () => {
   const displaced = (process: string, afterMs: number) => ({
     exclusions: [...good.exclusions, { process, atMs: 4_000 + afterMs, reason: 'silent' as const }],
   })
+  const entering = { process: 'q', atMs: 4_100 + TURN_MS, reason: 'view-change' as const, members: [] }
   const writesOf = (process: string, ...timesMs: number[]) => timesMs.map(atMs => ({ process, atMs, key: 'tea' }))
   /** `p` writes throughout, and `q` at these times. */
   const relayed = (...timesMs: number[]) => ({
@@ -77,6 +78,8 @@ describe('the checkers of pods', () => {
     ['a working link that is called broken', told('network', 'p', 'a'), 'cut-named'],
     ['endless exclusions', excluded('silent', LATE_MS), 'cut-settles'],
     ['a turn', displaced('p', TURN_MS)],
+    ['a client that enters in its turn', { ...displaced('p', TURN_MS), waits: [...good.waits, entering] }],
+    ['a client that waits for a view change without a turn', { waits: [...good.waits, entering] }, 'cut-named'],
     ['an early turn', displaced('p', TURN_MS - 1), 'cut-settles'],
     ['a turn that displaces another member', displaced('r', TURN_MS), 'cut-settles'],
     ['a turn despite two links', { ...displaced('p', TURN_MS), ...told('network', 'p', 'p') }, 'cut-settles'],

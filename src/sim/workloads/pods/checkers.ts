@@ -78,17 +78,20 @@ export const POD_CHECKERS: WorkloadCheckers<JudgedPods> = {
    * Beside lasting cuts, each client keeps writing if servers relay. Otherwise it either writes, or is told of a link
    * of its own that is broken.
    */
-  *'cut-named'({ cuts, writes, waits }) {
+  *'cut-named'(history) {
+    const { cuts, exclusions, writes, waits } = history
     for (const cut of cuts) {
+      // After a turn, the clients that have waited for the displaced member may still be entering.
+      const endMs = exclusions.find(each => lateIn(cut)(each) && isTurn(each, history))?.atMs ?? cut.untilMs
       for (const [process, unreached] of cut.cutFrom) {
         const own = writes.filter(write => write.process === process)
         if (cut.isRelayed) yield* pausesOf(process, own, cut)
         if (cut.isRelayed || own.some(lateIn(cut))) continue
-        const wait = waits.findLast(each => each.process === process && each.atMs <= cut.untilMs)
+        const wait = waits.findLast(each => each.process === process && each.atMs <= endMs)
         const names = wait?.reason === 'network' ? wait.members : []
         if (names.length > 0 && names.every(name => unreached.includes(name))) continue
         const told = wait === undefined ? 'nothing' : `'${wait.reason}' [${wait.members.join(' ')}]`
-        yield { process, atMs: cut.untilMs, what: `could not write beside broken links, and was told ${told}` }
+        yield { process, atMs: endMs, what: `could not write beside broken links, and was told ${told}` }
       }
     }
   },
