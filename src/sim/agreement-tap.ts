@@ -5,7 +5,17 @@ import { hash32 } from '../wire/checksum.js'
 import { type Control, ControlReader } from '../wire/control-codec.js'
 import { tutti } from '../wire/generated/control.js'
 import { groupTagFor } from '../wire/group-name.js'
-import { CONTROL, HEADER_BYTES, kindOf, MAGIC, OK, rankOf, stableOf, validateHeader, viewTagOf } from '../wire/header.js'
+import {
+  CONTROL,
+  HEADER_BYTES,
+  kindOf,
+  MAGIC,
+  OK,
+  rankOf,
+  stableOf,
+  validateHeader,
+  viewTagOf,
+} from '../wire/header.js'
 import { legOf, relabel, TO_RELAY } from '../wire/relayed.js'
 import type { AgreementEvent, TraceSeats } from './trace.js'
 

@@ -40,13 +40,16 @@ test('barriers separate only clients, and outlast the healing', async () => {
   expect(cutsIn(cluster)).toEqual(['pq', 'pr', 'qp', 'qr', 'rp', 'rq'])
 })
 
-test.each([{ peers: false }, { release: THIS_RELEASE }])('they end with the healing where nobody may relay', async options => {
-  const cluster = await clusterOf(1, options)
-  expect([cutsIn(cluster), cluster.barriers.hasGateways]).toEqual([[], false])
-  while (cutsIn(cluster).length === 0) cluster.barriers.rearrange(cluster.hosts)
-  cluster.heal()
-  expect(cutsIn(cluster)).toEqual([])
-})
+test.each([{ peers: false }, { release: THIS_RELEASE }])(
+  'they end with the healing where nobody may relay',
+  async options => {
+    const cluster = await clusterOf(1, options)
+    expect([cutsIn(cluster), cluster.barriers.hasGateways]).toEqual([[], false])
+    while (cutsIn(cluster).length === 0) cluster.barriers.rearrange(cluster.hosts)
+    cluster.heal()
+    expect(cutsIn(cluster)).toEqual([])
+  },
+)
 
 test('the checkers of liveness apply beside barriers', async () => {
   const cluster = await clusterOf(1)

@@ -125,7 +125,10 @@ export class HostProcess {
 
   async #join(own: JoinOptions, opener: typeof openGroup): Promise<Group> {
     const { sim, group: name, options: cluster, losses, foundings, clients, barriers } = this.#site
-    const { logger = SILENT, ...stated } = joinOptionsOf(cluster, { ...own, ...(clients.includes(this.host) && CLIENT) })
+    const { logger = SILENT, ...stated } = joinOptionsOf(cluster, {
+      ...own,
+      ...(clients.includes(this.host) && CLIENT),
+    })
     const options = { name: this.host, ...stated, logger: losses.listen(this.id, logger) }
     this.options = options
     this.#hasLife = true

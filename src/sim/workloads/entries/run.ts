@@ -54,7 +54,7 @@ class EntriesRun {
       hosts,
       network: { latencyMs: random.chance(0.3) ? [2, 10] : [0.05, 0.5] },
       sharesClock: !this.#clocksDiffer,
-clients: 'added',
+      clients: 'added',
       run: process => new EntryUser(process, stage),
     })
     this.#faults = new FaultInjector(this.#cluster, random, {

@@ -50,7 +50,7 @@ class MachinesRun {
       group: 'app',
       hosts,
       network: { latencyMs: random.chance(0.3) ? [2, 10] : [0.05, 0.5] },
-clients: 'added',
+      clients: 'added',
       run: process => new LedgerUser(process, stage),
     })
     this.#faults = new FaultInjector(this.#cluster, random, {

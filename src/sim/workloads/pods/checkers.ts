@@ -106,7 +106,8 @@ export const POD_CHECKERS: WorkloadCheckers<JudgedPods> = {
       const during = exclusions.filter(({ atMs }) => atMs >= cut.fromMs && atMs <= cut.untilMs)
       // After a turn, the links of the member that has entered are sorted out.
       const turns = during.filter(exclusion => isTurn(exclusion, history))
-      const followsTurn = ({ atMs }: PodEvent): boolean => turns.some(turn => atMs >= turn.atMs && atMs < turn.atMs + SORTED_OUT_MS)
+      const followsTurn = ({ atMs }: PodEvent): boolean =>
+        turns.some(turn => atMs >= turn.atMs && atMs < turn.atMs + SORTED_OUT_MS)
       const wrong = cut.isRelayed ? during : during.filter(each => lateIn(cut)(each) && !followsTurn(each))
       for (const { process, atMs } of wrong.slice(0, 1))
         yield { process, atMs, what: `was excluded ${Math.round(atMs - cut.fromMs)} ms after the links broke` }

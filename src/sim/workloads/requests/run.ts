@@ -38,7 +38,7 @@ class RequestsRun implements RequestsStage {
         group: 'requests',
         errorsBreak: 'request-termination',
         hosts: namesOf(sizeOf(options, random, [3, 3, 4])),
-clients: 'added',
+        clients: 'added',
         run: process => new RequestsApplication(process, this, { partition, failureTimeoutMs: 400 }),
       },
     )

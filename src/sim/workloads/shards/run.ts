@@ -70,7 +70,7 @@ class ShardsRun {
       group: 'app',
       hosts,
       network: { latencyMs: random.chance(0.3) ? [2, 10] : [0.05, 0.5] },
-clients: 'added',
+      clients: 'added',
       run: process => this.#run(process),
     })
     this.#faults = new FaultInjector(this.#cluster, random, {

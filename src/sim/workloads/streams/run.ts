@@ -39,7 +39,7 @@ class StreamsRun implements StreamsStage {
         group: 'streams',
         errorsBreak: 'stream-termination',
         hosts: namesOf(sizeOf(options, random, [3, 3, 4])),
-clients: 'added',
+        clients: 'added',
         run: process => {
           this.#applications.push(new Streamer(process, this, { partition, failureTimeoutMs: 400 }))
           return this.#applications.at(-1)!

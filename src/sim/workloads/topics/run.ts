@@ -43,7 +43,7 @@ class TopicsRun {
         group: 'topics',
         errorsBreak: 'topic-termination',
         hosts: this.#servers,
-clients: 'added',
+        clients: 'added',
         run: process => this.#run(process),
       },
     )
