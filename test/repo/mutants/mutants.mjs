@@ -20,12 +20,14 @@ import { logMutants } from './log-mutants.mjs'
 import { machineMutants } from './machine-mutants.mjs'
 import { majorityMutants } from './majority-mutants.mjs'
 import { mapMutants } from './map-mutants.mjs'
+import { mqttMutants } from './mqtt-mutants.mjs'
 import { newcomerMutants } from './newcomer-mutants.mjs'
 import { operatorMutants } from './operator-mutants.mjs'
 import { orderMutants } from './order-mutants.mjs'
 import { outageMutants } from './outage-mutants.mjs'
 import { rateLimitMutants } from './rate-limit-mutants.mjs'
 import { rejoinMutants } from './rejoin-mutants.mjs'
+import { relayMutants } from './relay-mutants.mjs'
 import { releaseMutants } from './release-mutants.mjs'
 import { requestMutants } from './request-mutants.mjs'
 import { restartMutants } from './restart-mutants.mjs'
@@ -54,6 +56,7 @@ import { viewMutants } from './view-mutants.mjs'
  */
 export const mutants = [
   ...byzantineMutants,
+  ...mqttMutants,
   ...newcomerMutants,
   ...restartMutants,
   ...restoreMutants,
@@ -79,6 +82,7 @@ export const mutants = [
   ...seatMutants,
   ...topicMutants,
   ...rejoinMutants,
+  ...relayMutants,
   ...releaseMutants,
   ...delayMutants,
   ...sickMutants,
