@@ -1,6 +1,6 @@
 import type { Endpoint } from '../base/types.js'
 
-/** Two clients can have one endpoint, as on two Docker bridges. The second one's port in the view is this much higher. */
+/** Two clients can have one endpoint, as on two Docker bridges. The view then has a higher port for the second one. */
 export const ALIAS_STEP = 1_024
 
 /** The endpoint in these fields of a frame. Undefined if they are missing or out of range. */

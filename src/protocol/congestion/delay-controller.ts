@@ -27,7 +27,7 @@ const EXTERNAL_MS_MAX = 150
 const JITTERS = 6
 /**
  * A relayed stream backs off at this much delay, whatever it looks like. The relay sends all copies of a train in one
- * burst, so its queue would pass for jitter (relay/clients.test.ts).
+ * burst, so its queue would pass for jitter, or for a stall (relay/clients.test.ts).
  */
 const RELAY_QUEUE_MS = 50
 /** The factor by which a feed's window grows under heavy jitter. */
@@ -105,7 +105,7 @@ export class DelayController implements Controller {
     this.#updateExternalDelay(round, isJitter)
     const isOverflow = this.#detectCongestionLoss(round, isRecovering)
     this.#policer.endRound(round, round.leastDelayMs - this.#estimate.leastMs, this.windowBytes <= 2 * bytesMin)
-    const isRelayFull = round.isRelayed && round.delayMs - this.#estimate.leastMs > RELAY_QUEUE_MS
+    const isRelayFull = round.isRelayed && this.#estimate.lastMs - this.#estimate.leastMs > RELAY_QUEUE_MS
     let bytes = this.windowBytes
     if (isOverflow) bytes = this.#afterLoss(round)
     else if (isRelayFull) bytes = isRecovering ? bytes : this.#decrease(AFTER_LOSS)

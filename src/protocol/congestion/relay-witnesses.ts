@@ -6,7 +6,7 @@ const NONE: readonly number[] = []
  * Two receivers that stand for all those to which a server relays a stream. Their copies wait in one queue at that
  * server, which the reports of the other receivers do not show. If both are late, that queue is the cause.
  *
- * A single relayed receiver needs no witness, because its copies take no more of the server's link than the sender does.
+ * A single relayed receiver needs no witness: its copies take no more of the server's link than the sender does.
  */
 export class RelayWitnesses {
   /** Two ranks, or none. */

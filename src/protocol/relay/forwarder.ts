@@ -3,8 +3,8 @@ import type { ClockPort, NetworkPort } from '../../base/ports.js'
 import type { Endpoint } from '../../base/types.js'
 import { CONTROL, kindOf, lengthOf } from '../../wire/header.js'
 import { ALL_CLIENTS, FROM_RELAY, memberOf, relabel } from '../../wire/relayed.js'
-import type { Route } from './route.js'
-import type { Routes } from './routes.js'
+import type { MemberRoute } from './member-route.js'
+import type { RouteTable } from './route-table.js'
 
 /** A client counts as relayed for this long after its last packet through this server. */
 const RECENT_MS = 2_000
@@ -25,9 +25,9 @@ export interface ForwarderOptions {
 
 interface Waiting {
   train: Uint8Array
-  readonly from: Route
+  readonly from: MemberRoute
   /** Undefined: all other clients. */
-  readonly to: Route | undefined
+  readonly to: MemberRoute | undefined
   readonly sinceMs: number
 }
 
@@ -41,10 +41,10 @@ export class Forwarder {
   bytes = 0
   readonly #network: NetworkPort
   readonly #options: ForwarderOptions
-  #clients: readonly Route[] = []
+  #clients: readonly MemberRoute[] = []
   /** By sender: the places of all other clients. The port prepares its system call once for each list. */
-  #fanOuts = new WeakMap<Route, readonly Endpoint[]>()
-  readonly #forwardedAtMs = new WeakMap<Route, number>()
+  #fanOuts = new WeakMap<MemberRoute, readonly Endpoint[]>()
+  readonly #forwardedAtMs = new WeakMap<MemberRoute, number>()
   #lastAtMs = Number.NEGATIVE_INFINITY
   /** While it is not empty, a timer runs. */
   #queue: Waiting[] = []
@@ -56,7 +56,7 @@ export class Forwarder {
   }
 
   /** Called when the clients of the view, or their places, have changed. */
-  setClients(clients: readonly Route[]): void {
+  setClients(clients: readonly MemberRoute[]): void {
     this.#clients = clients
     this.#fanOuts = new WeakMap()
   }
@@ -71,12 +71,12 @@ export class Forwarder {
     return this.#queue.length > 0 || this.#network.isSendQueueLong === true
   }
 
-  hasServed(client: Route, nowMs: number): boolean {
+  hasServed(client: MemberRoute, nowMs: number): boolean {
     return nowMs < (this.#forwardedAtMs.get(client) ?? Number.NEGATIVE_INFINITY) + RECENT_MS
   }
 
   /** Returns why the train was dropped, if it was. */
-  forward(train: Uint8Array, from: Route, routes: Routes, nowMs: number): 'view' | 'relay' | undefined {
+  forward(train: Uint8Array, from: MemberRoute, routes: RouteTable, nowMs: number): 'view' | 'relay' | undefined {
     const tag = memberOf(train, 0)
     const to = routes.of(tag)
     if (tag !== ALL_CLIENTS && (!to?.isClient || !to.isTested || to === from)) return 'view'
@@ -108,7 +108,7 @@ export class Forwarder {
   }
 
   /** Sends as many packets of the train as may leave now, and returns their bytes. */
-  #send(train: Uint8Array, from: Route, to: Route | undefined, nowMs: number): number {
+  #send(train: Uint8Array, from: MemberRoute, to: MemberRoute | undefined, nowMs: number): number {
     const isControl = kindOf(train, 0) === CONTROL
     if (!isControl) this.#network.watchSendQueue?.()
     if (this.#network.isSendQueueLong) return 0
@@ -125,7 +125,7 @@ export class Forwarder {
     return length
   }
 
-  #fanOutOf(from: Route): readonly Endpoint[] {
+  #fanOutOf(from: MemberRoute): readonly Endpoint[] {
     return this.#fanOuts.getOrInsertComputed(from, () => this.#clients.filter(to => to !== from).map(to => to.place))
   }
 }

@@ -2,8 +2,8 @@ import type { NetworkPort } from '../../base/ports.js'
 import type { Endpoint } from '../../base/types.js'
 import { isSame } from '../../wire/endpoints.js'
 import { encodeHello, GREETING, type Hello, TRIAL } from '../../wire/relayed.js'
-import { type Route, SILENT_MS } from './route.js'
-import type { Routes } from './routes.js'
+import { type MemberRoute, SILENT_MS } from './member-route.js'
+import type { RouteTable } from './route-table.js'
 
 /** The least interval of greetings to one member. */
 const REVIEW_MS = 50
@@ -18,7 +18,7 @@ const REVIEW_MS = 50
  *        | -- greeting: echo b -----------------> |
  */
 export class PathTests {
-  readonly #routes: Routes
+  readonly #routes: RouteTable
   readonly #network: NetworkPort
   readonly #onChange: () => void
   #reviewAtMs: number
@@ -27,7 +27,7 @@ export class PathTests {
    * @param fromMs  no test begins earlier
    * @param onChange  called when a member has another place, or its packets take another way
    */
-  constructor(routes: Routes, network: NetworkPort, fromMs: number, onChange: () => void) {
+  constructor(routes: RouteTable, network: NetworkPort, fromMs: number, onChange: () => void) {
     this.#routes = routes
     this.#network = network
     this.#reviewAtMs = fromMs
@@ -63,7 +63,7 @@ export class PathTests {
     return true
   }
 
-  #onGreeting(route: Route, place: Endpoint, nonce: number, echo: number, nowMs: number): void {
+  #onGreeting(route: MemberRoute, place: Endpoint, nonce: number, echo: number, nowMs: number): void {
     const isNew = !isSame(place, route.place)
     // Only a client is ever somewhere else than the view says. As with a move, a late or forged packet must not divert
     // a member that is still at its place.
@@ -79,13 +79,13 @@ export class PathTests {
   }
 
   /** Tests whether a refused probe of a client would prove its death. */
-  #try(route: Route, nowMs: number): void {
+  #try(route: MemberRoute, nowMs: number): void {
     if (!route.isClient || route.path !== 'direct' || !route.isTrialDue(nowMs)) return
     const trial = encodeHello({ kind: TRIAL, from: this.#routes.tag, to: route.tag, nonce: route.trialNonce, echo: 0 })
     if (this.#network.trialProbe?.(route.place, trial)) route.onTrialSent(nowMs)
   }
 
-  #greet({ tag }: Route, place: Endpoint, nonce: number, echo: number): void {
+  #greet({ tag }: MemberRoute, place: Endpoint, nonce: number, echo: number): void {
     const greeting = encodeHello({ kind: GREETING, from: this.#routes.tag, to: tag, nonce, echo })
     this.#network.unicast(place, greeting, 0, greeting.length, greeting.length)
   }

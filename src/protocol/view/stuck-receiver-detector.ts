@@ -51,10 +51,11 @@ export class StuckReceiverDetector {
     return this.#stuck.keys()
   }
 
-  onNack(rank: number, nack: tutti.Nack.$Properties, nowMs: number): void {
+  /** @param isRelayed  whether a member's packets may wait at a relay, which says nothing about its own path */
+  onNack(rank: number, nack: tutti.Nack.$Properties, nowMs: number, isRelayed = (_rank: number) => false): void {
     for (const { rank: origin, ranges } of gapsOf(nack) ?? []) {
       if (origin == null || origin >= this.#size || !ranges?.length) continue
-      this.#onRequest(rank, origin, serial(ranges[0]), nowMs)
+      if (!isRelayed(rank) || !isRelayed(origin)) this.#onRequest(rank, origin, serial(ranges[0]), nowMs)
     }
   }
 

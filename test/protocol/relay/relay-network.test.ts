@@ -231,6 +231,13 @@ describe('the place of a client', () => {
     expect(port.sent.map(({ to }) => to)).toEqual([at('gateway')])
   })
 
+  test('is not blamed for a refusal at the place that it has left', () => {
+    const port = new Port('a')
+    port.greet('q', at('gateway'))
+    port.handler.refused(at('q'))
+    expect(port.refused).toEqual([])
+  })
+
   test('counts as closed only if a trial has reached it', () => {
     const port = new Port('a')
     const trials: Uint8Array[] = []

@@ -20,7 +20,7 @@ const utf8 = new TextEncoder()
 export type RouteRole = 'core' | 'follower' | 'client'
 
 /** How this member reaches one other member. It lasts as long as that member keeps its endpoint in the view. */
-export class Route {
+export class MemberRoute {
   readonly tag: number
   /** The member's name, as people know it. */
   readonly member: string

@@ -4,38 +4,38 @@ import { isSame } from '../../wire/endpoints.js'
 import { hasFeature, RELAYS } from '../../wire/features.js'
 import { memberTagOf } from '../../wire/relayed.js'
 import { Topology } from '../../wire/topology.js'
-import type { Roster } from '../contract/events.js'
+import type { RankedView } from '../contract/events.js'
 import type { Names } from './names.js'
-import { Route, SILENT_MS } from './route.js'
+import { MemberRoute, SILENT_MS } from './member-route.js'
 
 /** A client takes another relay once its own has missed a heartbeat, and has had the time to answer a greeting. */
 const RELAY_MS = SILENT_MS + 50
 
 /** The routes of one member to the others in one view. */
-export class Routes {
+export class RouteTable {
   /** This member's own tag. */
   readonly tag: number
   readonly isClient: boolean
-  readonly all: readonly Route[]
+  readonly all: readonly MemberRoute[]
   /** The routes whose paths are tested, and those of them that lead to clients. */
-  readonly tested: readonly Route[]
-  readonly clients: readonly Route[]
-  readonly #byTag = new Map<number, Route>()
+  readonly tested: readonly MemberRoute[]
+  readonly clients: readonly MemberRoute[]
+  readonly #byTag = new Map<number, MemberRoute>()
   /** The voters, in the order in which this client prefers them as its relay. A server has none. */
-  readonly #relays: readonly Route[]
+  readonly #relays: readonly MemberRoute[]
 
   /** @param before  the routes of this member's last view, which go on where they still fit */
   constructor(
     endpoints: readonly Endpoint[],
-    { view, rank: self }: Roster,
-    before: Routes | undefined,
+    { view, rank: self }: RankedView,
+    before: RouteTable | undefined,
     names: Names,
     random: () => number,
   ) {
     this.tag = memberTagOf(view.members[self].incarnation)
     this.isClient = isClientIn(view, view.members[self])
     const topology = new Topology(view)
-    const relays: Route[] = []
+    const relays: MemberRoute[] = []
     for (const [rank, member] of view.members.entries()) {
       if (rank === self) continue
       const [tag, name, isClient] = [memberTagOf(member.incarnation), endpoints[rank], isClientIn(view, member)]
@@ -43,7 +43,7 @@ export class Routes {
       const route =
         known !== undefined && isSame(known.name, name)
           ? known
-          : new Route(tag, member.name, name, isClient ? names.placeOf(name) : name, random())
+          : new MemberRoute(tag, member.name, name, isClient ? names.placeOf(name) : name, random())
       route.role = isClient ? 'client' : topology.isFollower(rank) ? 'follower' : 'core'
       // Two members go on using the feature when a third one joins without it.
       route.isTested = (isClient || this.isClient) && (known?.isTested === true || hasFeature(view, RELAYS))
@@ -57,22 +57,22 @@ export class Routes {
     this.#relays = [...relays.slice(first), ...relays.slice(0, first)]
   }
 
-  of(tag: number): Route | undefined {
+  of(tag: number): MemberRoute | undefined {
     return this.#byTag.get(tag)
   }
 
   /** Whether the packets for that member go through a server. They do until a test has shown a direct path. */
-  isRelayed(route: Route): boolean {
+  isRelayed(route: MemberRoute): boolean {
     return route.isClient && route.isTested && route.path !== 'direct' && this.#relays.length > 0
   }
 
   /** Whether something else than the client's host may refuse a probe, although the client is alive. */
-  isShielded(route: Route): boolean {
+  isShielded(route: MemberRoute): boolean {
     return route.isClient && route.isTested && (!route.isOpen || this.isRelayed(route))
   }
 
   /** The server through which this client sends now. */
-  relay(nowMs: number): Route {
+  relay(nowMs: number): MemberRoute {
     for (const route of this.#relays) if (nowMs < route.heardAtMs + RELAY_MS) return route
     return this.#relays[0]
   }
