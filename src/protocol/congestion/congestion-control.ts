@@ -269,7 +269,6 @@ export class CongestionControl {
       streams: this.#streams,
       knowsAllStreams: this.streamsAtReceiver === 1,
       isByzantine: !this.#options.isCrashTolerant,
-      isRelayed: this.isRelayed,
     }
     const sender = { wasLimited: this.#wasLimited, wasAppLimited: this.#wasAppLimited }
     this.path.endRound({ bytesPerMs, durationMs, ...load, ...sender, ...round }, this.#bytesMax)

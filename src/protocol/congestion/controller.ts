@@ -9,8 +9,6 @@ export interface Round extends Measurement {
   readonly knowsAllStreams: boolean
   /** Faulty members could inflate `bytesPerMs`. */
   readonly isByzantine: boolean
-  /** A server relays the stream to several receivers. */
-  readonly isRelayed: boolean
   /** Infinite for the first round of a stream. */
   readonly durationMs: number
   /** The sender had more to send than the window or its pace allowed. */

@@ -25,11 +25,6 @@ const EXTERNAL_MS_MAX = 150
  * (delay-controller.test.ts).
  */
 const JITTERS = 6
-/**
- * A relayed stream backs off at this much delay, whatever it looks like. The relay sends all copies of a train in one
- * burst, so its queue would pass for jitter, or for a stall (relay/clients.test.ts).
- */
-const RELAY_QUEUE_MS = 50
 /** The factor by which a feed's window grows under heavy jitter. */
 const FEED_GROWTH = 1.5
 /** The jitter that the bursts of several streams cause on any link (`three`). */
@@ -105,10 +100,8 @@ export class DelayController implements Controller {
     this.#updateExternalDelay(round, isJitter)
     const isOverflow = this.#detectCongestionLoss(round, isRecovering)
     this.#policer.endRound(round, round.leastDelayMs - this.#estimate.leastMs, this.windowBytes <= 2 * bytesMin)
-    const isRelayFull = round.isRelayed && this.#estimate.lastMs - this.#estimate.leastMs > RELAY_QUEUE_MS
     let bytes = this.windowBytes
     if (isOverflow) bytes = this.#afterLoss(round)
-    else if (isRelayFull) bytes = isRecovering ? bytes : this.#decrease(AFTER_LOSS)
     else if (isJitter) bytes = round.wasLimited ? Math.max(FEED_GROWTH * bytes, priorWindowBytes) : bytes
     else if (round.wasLimited) bytes = this.#afterDelay(round, isRecovering)
     // A sender that flow control blocks can cause a queue without filling the window, which must still shrink

@@ -10,8 +10,6 @@ export class PathEstimate {
   /** The network delay of the last round, and the smoothed round trip including host delay; 0 until measured. */
   delayMs = 0
   roundTripMs = 0
-  /** The last sample of that round trip. */
-  lastMs = 0
   /** The smoothed length of event-loop stalls at the sender and its receivers. */
   stallMs = 0
   /** Whether the delay comes from processes that cannot read fast enough, rather than from the network. */
@@ -24,7 +22,6 @@ export class PathEstimate {
   /** Records the time that all receivers together took to answer a request. */
   addSample(ms: number): void {
     this.updateMin(ms)
-    this.lastMs = ms
     this.roundTripMs = this.roundTripMs === 0 ? ms : this.roundTripMs + (ms - this.roundTripMs) / 8
   }
 

@@ -5,8 +5,8 @@ import { hasFeature, RELAYS } from '../../wire/features.js'
 import { memberTagOf } from '../../wire/relayed.js'
 import { Topology } from '../../wire/topology.js'
 import type { RankedView } from '../contract/events.js'
-import type { Names } from './names.js'
 import { MemberRoute, SILENT_MS } from './member-route.js'
+import type { Names } from './names.js'
 
 /** A client takes another relay once its own has missed a heartbeat, and has had the time to answer a greeting. */
 const RELAY_MS = SILENT_MS + 50

@@ -282,16 +282,22 @@ describe('the load of the servers', slow, () => {
     expect(site.excluded).toEqual([])
     // Each message has 8 kB, and leaves a server once for each other client.
     const capacity = (8 * SERVERS.length * bytesPerMs) / (8 * (count - 1))
-    expect(site.groups.client0.stats().messagesIn).toBeGreaterThan(capacity / 5)
+    expect(site.groups.client0.stats().messagesIn).toBeGreaterThan(capacity / 2)
   })
 
-  test('stays within `bytesPerSecondMax`', async () => {
-    const site = await separated(4, new Site(), { ...SERVER, bytesPerSecondMax: 1_000_000 })
-    const stop = site.flood('client0')
-    await site.run(10_000)
-    const relayed = Math.max(...SERVERS.map(name => site.groups[name].stats().relayedBytes))
-    expect(relayed).toBeLessThan(11_000_000)
-    expect(stop()).toBeGreaterThan(2_000_000)
+  test('stays within `bytesPerSecondMax`, and leaves room for their own messages', async () => {
+    const site = await separated(4, new Site(), { ...SERVER, bytesPerSecondMax: 500_000 })
+    const stops = ['client0', 'client1'].map(name => site.flood(name))
+    const fromMs = site.nowMs
+    for (let i = 0; i < 50; i++) {
+      const sentAtMs = site.nowMs
+      await site.until(site.groups[SERVERS[i % 3]].send('tick'))
+      expect(site.nowMs - sentAtMs).toBeLessThan(500)
+      await site.run(100)
+    }
+    const bytesMax = 500 * (site.nowMs - fromMs)
+    expect(Math.max(...SERVERS.map(name => site.groups[name].stats().relayedBytes))).toBeLessThan(1.1 * bytesMax)
+    expect(Math.min(...stops.map(stop => stop()))).toBeGreaterThan(bytesMax / 12)
     expect(site.excluded).toEqual([])
   })
 })

@@ -36,7 +36,20 @@ export const relayMutants = [
   ),
   mutant('fills the send buffer', 'src/protocol/relay/forwarder.ts', 'this.#network.watchSendQueue?.()', '{}', UNIT),
   mutant('relays before it reads', 'src/protocol/relay/forwarder.ts', ' || this.#network.hasBacklog', '', UNIT),
-  mutant('keeps a silent relay', 'src/protocol/relay/route-table.ts', 'nowMs < route.heardAtMs + RELAY_MS', 'true', CLIENTS),
+  mutant(
+    'lets a majority outrun the relay',
+    'src/protocol/view/majority/commits.ts',
+    'if (congestion.isRelayed)',
+    'if (false)',
+    CLIENTS,
+  ),
+  mutant(
+    'keeps a silent relay',
+    'src/protocol/relay/route-table.ts',
+    'nowMs < route.heardAtMs + RELAY_MS',
+    'true',
+    CLIENTS,
+  ),
   mutant(
     'blames a client for the lost server of another',
     'src/protocol/membership/failure/suspicion-reports.ts',

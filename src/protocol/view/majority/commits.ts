@@ -84,18 +84,21 @@ export class Commits {
 
   /**
    * Another member has reported on this one's stream. Congestion control follows the fastest majority: what that has
-   * seen counts as seen by all, so only flow control waits for a laggard.
+   * seen counts as seen by all, so only flow control waits for a laggard. A relayed stream also follows the faster of
+   * its witnesses.
    */
   onReport(reporter: number): void {
     const { out, topology } = this.#options
-    const flight = out.throttle.congestion?.flight
-    if (flight === undefined) return
+    const { congestion } = out.throttle
+    if (!congestion) return
+    const { flight, witnesses } = congestion
     const { seen } = flight
     // A sender that is a majority by itself follows its fastest receiver.
-    const reached = earlier(
+    let reached = earlier(
       this.#majority.reached(rank => seen.of(rank), seen.min),
       seen.of(reporter),
     )
+    if (congestion.isRelayed) reached = earlier(reached, witnesses!.ranks.map(rank => seen.of(rank)).reduce(later))
     if (reached === seen.min) return
     for (let rank = 0; rank < topology.size; rank++) flight.onReport(rank, reached, undefined, UNTIMED)
   }
