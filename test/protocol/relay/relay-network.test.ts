@@ -58,6 +58,7 @@ class Port {
     const members = names.map(name => ({
       name,
       incarnation: incarnationOf(name),
+      endpoint: endpoints[name] ?? at(name),
       voter: name <= 'b',
       role: name > 'b' ? 'non-voter' : undefined,
     }))
