@@ -39,7 +39,9 @@ export class MemberRoute {
   heardAtMs = NEVER
   /** Since the last test: this member has sent it something, or has got a packet of it through a server. */
   #news: 'none' | 'used' | 'doubted' = 'none'
-  readonly #salt: number
+  readonly #random: () => number
+  /** Drawn on first use, because most routes are never tested. */
+  #salt: number | undefined
   /** The greetings of the current test. */
   #tries = 0
   #testAtMs = NEVER
@@ -47,13 +49,12 @@ export class MemberRoute {
   #trials = 0
   #trialAtMs = NEVER
 
-  /** @param salt  random bits */
-  constructor(tag: number, member: string, name: Endpoint, place: Endpoint, salt: number) {
+  constructor(tag: number, member: string, name: Endpoint, place: Endpoint, random: () => number) {
     this.tag = tag
     this.member = member
     this.name = name
     this.place = place
-    this.#salt = salt
+    this.#random = random
   }
 
   get isClient(): boolean {
@@ -62,6 +63,7 @@ export class MemberRoute {
 
   /** The number that the member must return from that place, which shows that it receives there. */
   nonceFor(place: Endpoint): number {
+    this.#salt ??= this.#random()
     return hash32(utf8.encode(keyOf(place)), 0, undefined, this.#salt) | 0 || 1
   }
 

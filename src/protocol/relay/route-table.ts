@@ -43,7 +43,7 @@ export class RouteTable {
       const route =
         known !== undefined && isSame(known.name, name)
           ? known
-          : new MemberRoute(tag, member.name, name, isClient ? names.placeOf(name) : name, random())
+          : new MemberRoute(tag, member.name, name, isClient ? names.placeOf(name) : name, random)
       route.role = isClient ? 'client' : topology.isFollower(rank) ? 'follower' : 'core'
       // Two members go on using the feature when a third one joins without it.
       route.isTested = (isClient || this.isClient) && (known?.isTested === true || hasFeature(view, RELAYS))

@@ -40,11 +40,10 @@ const methods = readdirSync(src, { recursive: true, encoding: 'utf8' })
 describe('a question changes nothing', () => {
   const QUESTION = /^#?(is|are|was|has|may|can)[A-Z]/
   const FIELD_UPDATE = /^this\..*\.(set|add|delete|clear|push|pop|shift|unshift|splice|fill)$/
-  /** These only fill a cache, take a sample, or drop entries that have expired. */
+  /** These only fill a cache, or drop entries that have expired. */
   const CACHES = [
     'Database.#inspected',
     'OwnAddresses.#list',
-    'QueueGauge.measure',
     'QuorumLoss.#counted',
     'SendManager.#isInMinority',
     'SilentHosts.#hostAt',

@@ -121,7 +121,7 @@ describe('the published figures', () => {
   })
 
   it('have a result for every comparison of the summary', () => {
-    expect(summaryTable(readResults()).match(/^\| \[/gm)).toHaveLength(31)
+    expect(summaryTable(readResults()).match(/^\| \[/gm)).toHaveLength(32)
   })
 })
 
