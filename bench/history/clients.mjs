@@ -3,11 +3,11 @@
 // - `publish(topic, value)`, which resolves when the servers have confirmed the message;
 // - `subscribe(pattern, from)`, where `from` is 'start', 'now', a `Date` or a cursor. It resolves with a function
 //   `read(listener)`, which calls `listener(value, cursor)` until that returns true, and then ends the subscription.
-import { setTimeout as delay } from 'node:timers/promises'
+
+import { untilElected } from '../peers/until-elected.mjs'
 import { ALL } from './messages.mjs'
 
 const STREAM = 'bench'
-const ELECTION_MS_MAX = 30_000
 /** The client's default of 100 is slower. More gains nothing, nor does a push consumer. Direct gets are slower too. */
 const PULLED_MESSAGES = 2_000
 
@@ -102,15 +102,4 @@ async function placeConsumer(manager, config, placement, names, streamLeader) {
   const server = [...names.filter(name => name !== leader), leader][placement.rank % names.length]
   for (; info.cluster.leader !== server; info = await add()) await manager.consumers.delete(STREAM, info.name)
   return { info, server }
-}
-
-/** Repeats a request that fails until the servers listen and have a leader. */
-async function untilElected(request) {
-  for (const endMs = performance.now() + ELECTION_MS_MAX; ; await delay(100)) {
-    try {
-      return await request()
-    } catch (cause) {
-      if (performance.now() > endMs) throw new Error(`the cluster has not started: ${cause.message}`, { cause })
-    }
-  }
 }

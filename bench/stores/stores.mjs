@@ -2,16 +2,15 @@
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { createServer } from 'node:net'
-import { setTimeout as delay } from 'node:timers/promises'
 import { jetstream } from '@nats-io/jetstream'
 import { Kvm } from '@nats-io/kv'
 import { connect } from '@nats-io/transport-node'
 import { freeGroup } from '../../build/bench/harness/ports.js'
 import { aptLine, has } from '../peers/packages.mjs'
+import { untilElected } from '../peers/until-elected.mjs'
 
 const HOST = '127.0.0.1'
 const NODES = ['a', 'b', 'c']
-const ELECTION_MS_MAX = 30_000
 
 const tutti = (title, hasLog) => ({
   title,
@@ -98,17 +97,6 @@ async function createBucket(url) {
     })
   } finally {
     await connection.close()
-  }
-}
-
-/** Repeats a request that fails until the servers listen and have a leader. */
-async function untilElected(request) {
-  for (const endMs = performance.now() + ELECTION_MS_MAX; ; await delay(100)) {
-    try {
-      return await request()
-    } catch (cause) {
-      if (performance.now() > endMs) throw new Error(`the cluster has not started: ${cause.message}`, { cause })
-    }
   }
 }
 
