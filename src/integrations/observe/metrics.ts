@@ -358,7 +358,7 @@ const readFrom = ({ read }: Metric, member: Group, labels: Value['labels']): Val
 /** A registry of `prom-client`. */
 export interface PrometheusRegistry {
   registerMetric(metric: never): void
-  getSingleMetric(name: string): unknown
+  getSingleMetric?(name: string): unknown
 }
 
 const ofRegistry = new WeakMap<PrometheusRegistry, Reporters>()
@@ -369,7 +369,8 @@ const ofRegistry = new WeakMap<PrometheusRegistry, Reporters>()
  */
 export function registerPrometheus(registry: PrometheusRegistry, group: Group | Promise<Group>): void {
   // `registry.clear()` removes the metrics.
-  if (!METRICS.some(({ name }) => registry.getSingleMetric(name))) ofRegistry.delete(registry)
+  if (METRICS.every(({ name }) => registry.getSingleMetric && !registry.getSingleMetric(name)))
+    ofRegistry.delete(registry)
   const reporters = ofRegistry.getOrInsertComputed(registry, () => addToRegistry(registry))
   whenJoined(group, member => addReporter(reporters, member))
 }
