@@ -165,7 +165,7 @@ export class Router {
     if (body.instruct) return instructions.onRequest(body.instruct, lengthOf(bytes, at), from, nowMs)
     if (body.probe) return sender.answer(body.probe, tag, incarnation, from, current?.view.tag)
     if (!isOurs && this.#foreignViews.has(tag)) return countDrop(counters, 'foreign')
-    if (body.moved) {
+    if (body.moved && !body.moved.address) {
       if (body.moved.port !== from.port) return countDrop(counters, 'source')
       const incarnation = toHex(body.moved.incarnation ?? new Uint8Array())
       const handle = (): boolean => membership.onPeerMoved(tag, rank, incarnation, from, nowMs)

@@ -240,6 +240,26 @@ describe('faults', () => {
     expect(site.excluded).toEqual([])
   })
 
+  test.each(SERVERS)('a client behind a gateway follows server %s to its new address', slow, async server => {
+    const site = await new Site().addServers()
+    site.translate(['p', 'q'])
+    await site.addClients(['p', 'q'])
+    site.move(server)
+    expect(await site.longestRequestMs(() => site.run(8_000))).toBeLessThan(1_500)
+    expect(site.excluded).toEqual([])
+  })
+
+  test.each([2, 20])('%i clients stay when the coordinator and one of them move at once', slow, async count => {
+    const site = await new Site().addServers()
+    const [mover, ...others] = clientNames(count)
+    site.translate(others)
+    await site.addClients([mover, ...others])
+    site.move(site.groups.a.view.members[0].name)
+    site.move(mover)
+    expect(await site.longestRequestMs(() => site.run(6_000))).toBeLessThan(3_000)
+    expect(site.excluded).toEqual([])
+  })
+
   test('the view gets the new endpoint of a client that moves without a gateway', slow, async () => {
     const site = await separated(2)
     site.move('client0')
