@@ -9,6 +9,7 @@ const machine = mapMachine({ now: () => nowMs, timeOfDay: () => 1e6 })
 function copyAfter(sources: string, entries = machine.initial()) {
   for (const source of sources) {
     const id = entries.lastTimerId + 1
+    entries.timers.hasRun ||= source === 'r'
     const { apply } = source === 'l' ? machine.inReplay! : machine
     apply(entries, { set: `k${id}`, value: 1, ttl: [1_000, id] }, { version: id } as never)
   }
@@ -30,6 +31,15 @@ test('a copy with running timers gives a missed entry its whole time', () => {
   nowMs = 0
   const entries = copyAfter('rl')
   expect([entries.timers.loggedId, duesOf(entries)]).toEqual([0, [1_000, 1_000]])
+})
+
+test('so does a copy whose own timers have all ended', () => {
+  nowMs = 0
+  const entries = copyAfter('r')
+  nowMs = 5_000
+  entries.remove('k1', 'expired')
+  copyAfter('l', entries)
+  expect([entries.timers.loggedId, duesOf(entries)]).toEqual([0, [6_000]])
 })
 
 test('a replaced copy hands on its running timers', () => {

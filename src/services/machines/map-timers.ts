@@ -29,7 +29,8 @@ export class Timers {
 
   #lastLoggedId = 0
   #loggedCount = 0
-  #runningUntilMs = Number.NEGATIVE_INFINITY
+  /** Whether the copy has been current. Other members may leave expiry to it, so it gains no more logged timers. */
+  hasRun = false
 
   get firstDueMs(): number {
     return this.#heap.firstDueMs
@@ -38,11 +39,6 @@ export class Timers {
   /** The timers up to this id are logged. 0 if none is left. */
   get loggedId(): number {
     return this.#loggedCount > 0 ? this.#lastLoggedId : 0
-  }
-
-  /** Whether a running timer may still have time left. */
-  isRunningAt(nowMs: number): boolean {
-    return this.#runningUntilMs > nowMs
   }
 
   /** All timers so far count as logged, and so do those up to this id that are added. */
@@ -80,11 +76,10 @@ export class Timers {
    */
   *inherit(former: Timers | undefined, providerLoggedId: number, nowMs: number): Generator<void, void> {
     const loggedId = Math.max(this.loggedId, providerLoggedId)
-    const keptId = former?.isRunningAt(nowMs) ? Math.min(former.loggedId, loggedId) : loggedId
+    const keptId = former?.hasRun ? Math.min(former.loggedId, loggedId) : loggedId
     if (keptId === loggedId && providerLoggedId === 0) return
     this.#lastLoggedId = keptId
     this.#loggedCount = 0
-    this.#runningUntilMs = Number.NEGATIVE_INFINITY
     for (const timer of this.#byId.values()) {
       if (timer.id > keptId && timer.id <= loggedId) {
         const own = former!.get(timer.id)
@@ -104,8 +99,7 @@ export class Timers {
     return due.sort((a, b) => a.dueMs - b.dueMs || a.id - b.id).map(({ id }) => id)
   }
 
-  #count({ id, dueMs }: EntryTimer): void {
+  #count({ id }: EntryTimer): void {
     if (id <= this.#lastLoggedId) this.#loggedCount++
-    else this.#runningUntilMs = Math.max(this.#runningUntilMs, dueMs)
   }
 }

@@ -304,7 +304,7 @@ export const mapMutants = [
   {
     name: 'logged timers: they replace running ones',
     file: 'src/services/machines/map-timers.ts',
-    find: 'former?.isRunningAt(nowMs)',
+    find: 'former?.hasRun',
     replace: 'false',
     tests: ['test/services/map-timers.test.ts'],
   },
