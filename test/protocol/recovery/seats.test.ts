@@ -276,7 +276,7 @@ describe('a log that must be replaced (S5)', () => {
     ['.state', 'crashes'],
   ])('still counts if the provider is lost at a file %s, and the member %s', { tags: 'slow' }, async (ending, fate) => {
     // So many messages follow the checkpoint that they cannot all arrive with the state's last repair.
-    await trimPastB(300)
+    await trimPastB(400)
     world.shape({ bytesPerMs: 50, queueBytes: 2_048 }, 'b')
     void world.launch('a', 'orders', { name: 'a', packetBytes: 512, log: { dir: 'log' }, waiting() {} })
     let joining = world.spawn('b')
