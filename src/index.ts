@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
+import { watchBlocks } from './base/copies.js'
 import { optionError } from './base/errors.js'
 import { readPath } from './base/input/paths.js'
 import { JOINS, type JoinProgress } from './base/join-progress.js'
@@ -24,6 +25,7 @@ import { NodeClock } from './node/process/node-clock.js'
 import { NodeHost } from './node/process/node-host.js'
 import { NodeMemory } from './node/process/node-memory.js'
 import { NodeRandom } from './node/process/node-random.js'
+import { scavenger } from './node/process/scavenger.js'
 import type { JoinOptions } from './runtime/join-options.js'
 import { warn } from './runtime/logger.js'
 import { address6Of, addressOf, type CheckedOptions, checkOptions } from './runtime/options.js'
@@ -112,6 +114,7 @@ async function openMember(
     throw error
   })
   const memory = new NodeMemory()
+  watchBlocks(scavenger?.onAllocate)
   return openChecked(
     checked,
     { network, clock, random, log, signatures, cipher, memory, host: new NodeHost() },
