@@ -13,14 +13,14 @@ export class AsyncScope {
   readonly #id = this.#origin.asyncId()
 
   run<Result>(act: () => Result): Result {
-    return this.#isRunning ? act() : this.#origin.runInAsyncScope(act)
+    return this.#isRunning() ? act() : this.#origin.runInAsyncScope(act)
   }
 
   /** Makes the listeners of that emitter run in this scope. */
   adopt(emitter: Pick<EventEmitter, 'eventNames'>): void {
     const { emit } = emitter as EventEmitter
     const enter = (...args: Parameters<typeof emit>) => this.run(() => emit.apply(emitter, args))
-    const value = (...args: Parameters<typeof emit>) => (this.#isRunning ? emit.apply(emitter, args) : enter(...args))
+    const value = (...args: Parameters<typeof emit>) => (this.#isRunning() ? emit.apply(emitter, args) : enter(...args))
     Object.defineProperty(emitter, 'emit', { value, writable: true, configurable: true })
   }
 
@@ -40,7 +40,7 @@ export class AsyncScope {
     return Object.assign(value, this.methodsOf(steps, 'next', 'return'))
   }
 
-  get #isRunning(): boolean {
+  #isRunning(): boolean {
     // Bun has no ids, and always returns 0.
     return this.#id > 0 && executionAsyncId() === this.#id
   }

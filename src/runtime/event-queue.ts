@@ -229,7 +229,7 @@ export class EventQueue {
 
   onListenerAdded(name: string | symbol): void {
     const isForMessages = name === 'message' || name === 'batch'
-    if (!SEQUENCE.has(name) || (this.#hasListener && !(isForMessages && this.#awaitsListener))) return
+    if (!SEQUENCE.has(name) || (this.#hasListener && !(isForMessages && this.#awaitsListener()))) return
     const isFirst = !this.#hasListener
     this.#hasListener = true
     if (isForMessages) this.#overdueAlarm = undefined
@@ -248,7 +248,7 @@ export class EventQueue {
   }
 
   /** Whether messages must wait, because they have no listener and may not be dropped. */
-  get #awaitsListener(): boolean {
+  #awaitsListener(): boolean {
     if (this.#messages !== 'kept') return this.#messages === 'wait'
     return !this.#outlet.takesMessages && !this.#outlet.takesBatches
   }
@@ -293,7 +293,7 @@ export class EventQueue {
     // A listener may begin to iterate.
     while (this.#hasListener && !this.#isIterated && this.#head < this.#held.length) {
       const next = this.#held[this.#head]
-      if (next.type === 'messages' && this.#awaitsListener) {
+      if (next.type === 'messages' && this.#awaitsListener()) {
         this.#watchKept()
         break
       }
@@ -322,7 +322,7 @@ export class EventQueue {
 
   /** Whether events stay queued after `flush`: for an iterator, or for lack of a listener. */
   get isHolding(): boolean {
-    const lacksListener = !this.#hasListener || (this.#messages === 'kept' && this.#awaitsListener)
+    const lacksListener = !this.#hasListener || (this.#messages === 'kept' && this.#awaitsListener())
     return this.#hasBegun && (this.#isIterated || lacksListener)
   }
 
@@ -511,7 +511,7 @@ export class EventQueue {
       const message = this.#takeMessage(delivery)
       if (message === null) continue
       this.#outlet.emitMessage(message)
-      if (this.#partReader?.left && this.#awaitsListener) break
+      if (this.#partReader?.left && this.#awaitsListener()) break
     }
   }
 

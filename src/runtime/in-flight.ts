@@ -173,10 +173,10 @@ export class InFlight {
 
   /** A plain delivery settles nothing. It matters only because it shows which packet numbers must be forgotten. */
   #isRelevant({ safe }: Delivery): boolean {
-    return safe !== false || this.#hasPacketNumbers
+    return safe !== false || this.#hasPacketNumbers()
   }
 
-  get #hasPacketNumbers(): boolean {
+  #hasPacketNumbers(): boolean {
     return this.#plain.length > 0 || this.#safe.size > 0 || this.#deliveredUpTo.size > 0
   }
 

@@ -115,7 +115,7 @@ export class Neighbours {
     const present = new Set(
       members.flatMap(({ endpoint }) => [endpoint, { ...engine.self.endpoint, port: endpoint.port }]).map(textOf),
     )
-    const residents = this.#oneHost.isUnsized ? (this.#host?.residents(this.#keys) ?? []) : []
+    const residents = this.#oneHost.isUnsized ? (this.#host?.residents(this.#keys()) ?? []) : []
     const byEndpoint = new Map(residents.map(each => [textOf(each.endpoint), each]))
     this.#absent = [...byEndpoint].flatMap(([text, resident]) => (present.has(text) ? [] : resident))
     if (this.#absent.length === 0) this.#standing = 'current'
@@ -137,11 +137,11 @@ export class Neighbours {
   /** The address and the port change when this member moves. */
   #updateEntry(): void {
     if (this.#standing !== 'unregistered')
-      this.#host?.register(this.#keys, this.#context.engine.self.endpoint, this.#onError)
+      this.#host?.register(this.#keys(), this.#context.engine.self.endpoint, this.#onError)
   }
 
   /** Processes that can form one group have a key in common. */
-  get #keys(): string[] {
+  #keys(): string[] {
     const { options, engine, driver } = this.#context
     const { group, address, peers } = options
     // A stopped process does not follow a change of the host's address, but its options would lead it to the new one.

@@ -255,7 +255,7 @@ export class SendManager {
       // A joiner, which can end the minority, needs the messages of protocols.
       if (lane !== PROTOCOL && isSafeClass(messageClass) && this.#holdsSafeSends()) return 'refused'
       const result =
-        lane === SERVICE && to === null && this.#isViewUnseen
+        lane === SERVICE && to === null && this.#isViewUnseen()
           ? REFUSED
           : driver.submit(data, to, messageClass, lane, check)
       if (result !== REFUSED && lane === PROTOCOL) this.#controlSent++
@@ -280,7 +280,7 @@ export class SendManager {
    * Whether the engine has a view that the services have not seen. Their queued sends wait until they have, because
    * they may have to withdraw some, such as an increment of an entry whose owner has just left.
    */
-  get #isViewUnseen(): boolean {
+  #isViewUnseen(): boolean {
     const { latestView, stint } = this.#context
     return latestView !== null && latestView.tag !== stint.view?.tag
   }

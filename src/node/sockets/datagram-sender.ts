@@ -191,7 +191,7 @@ export class DatagramSender {
     const step = isWhole ? packetBytes * Math.max(1, Math.floor(localBytesMax() / packetBytes)) : packetBytes
     const from = this.#copy(bytes.subarray(offset, offset + length))
     for (let at = 0; at < length; at += step) {
-      if (this.#isQueueFull) {
+      if (this.#isQueueFull()) {
         this.#refuse('ENOBUFS', to)
         continue
       }
@@ -227,7 +227,7 @@ export class DatagramSender {
   }
 
   /** `pending` also counts datagrams that dgram has sent at once, until their callbacks run. */
-  get #isQueueFull(): boolean {
+  #isQueueFull(): boolean {
     return this.pending >= QUEUED_MAX && this.#socket.getSendQueueCount() >= QUEUED_MAX
   }
 

@@ -33,17 +33,17 @@ export class QueueGauge {
       this.#sampleSize = queued
       this.#sampledAtMs = this.#now()
     }
-    return queued >= this.#limit || this.#isSampleLate ? 'long' : 'short'
+    return queued >= this.#limit || this.#isSampleLate() ? 'long' : 'short'
   }
 
   /** The oldest pending datagram has left. */
   onDone(): void {
     if (this.#remaining === 0 || --this.#remaining > 0) return
-    if (this.#isSampleLate) this.#limit = Math.max(LIMIT_MIN, this.#limit / 2)
+    if (this.#isSampleLate()) this.#limit = Math.max(LIMIT_MIN, this.#limit / 2)
     else if (2 * this.#sampleSize >= this.#limit) this.#limit = Math.min(LIMIT_MAX, 2 * this.#limit)
   }
 
-  get #isSampleLate(): boolean {
+  #isSampleLate(): boolean {
     return this.#now() - this.#sampledAtMs >= LONG_MS
   }
 }

@@ -155,14 +155,14 @@ export class CongestionControl {
   /** Whether the window is too full to wake a blocked writer. It opens when reports arrive or become overdue. */
   get awaitsReports(): boolean {
     const roomBytes = this.#packedBytesMax + this.#packetBytes - this.#packets.packedBytes
-    return roomBytes < this.#wakeBytes
+    return roomBytes < this.#wakeBytes()
   }
 
   onBlockingReader(isBlocking: boolean): void {
     this.#hasBlockingReader = isBlocking
   }
 
-  get #wakeBytes(): number {
+  #wakeBytes(): number {
     return Math.max(this.#packetBytes, this.#flightBytesMax / 8)
   }
 
@@ -172,15 +172,15 @@ export class CongestionControl {
 
   /** Whether the receivers' buffers or flow control limit the window, rather than the network. */
   get isAtMax(): boolean {
-    return this.path.controller.windowBytes >= this.#bytesMax && !this.path.isLinkLimited
+    return this.path.controller.windowBytes >= this.#bytesMax() && !this.path.isLinkLimited
   }
 
   /** When to try a blocked packet again, or Infinity if none is blocked or only a report can unblock it. */
   get packetAtMs(): number {
     if (!this.#pacer.hasCredit) return this.#pacer.readyAtMs
     if (!this.awaitsReports) return Number.POSITIVE_INFINITY
-    const creditMs = Math.max(1, this.#wakeBytes / this.#silentBytesPerMs)
-    return Math.max(this.#turnAtMs, this.flight.unansweredSinceMs + this.#overdueMs) + creditMs
+    const creditMs = Math.max(1, this.#wakeBytes() / this.#silentBytesPerMs())
+    return Math.max(this.#turnAtMs, this.flight.unansweredSinceMs + this.#overdueMs()) + creditMs
   }
 
   get repairAtMs(): number {
@@ -191,11 +191,11 @@ export class CongestionControl {
   get repairMs(): number {
     const ms = Math.min(this.path.estimate.delayMs, ROUND_TRIP_MS_MAX)
     // A relay's queue can be longer. A repair for each repeated NACK would then keep it full.
-    return this.isRelayed ? Math.max(ms, this.#witnessesAwaitedMs) : ms
+    return this.isRelayed ? Math.max(ms, this.#witnessesAwaitedMs()) : ms
   }
 
   /** For how long neither witness has answered. */
-  get #witnessesAwaitedMs(): number {
+  #witnessesAwaitedMs(): number {
     const nowMs = this.#turnAtMs
     return nowMs - Math.max(...this.witnesses!.ranks.map(rank => this.flight.awaitedSinceMs(rank, nowMs)))
   }
@@ -271,7 +271,7 @@ export class CongestionControl {
       isByzantine: !this.#options.isCrashTolerant,
     }
     const sender = { wasLimited: this.#wasLimited, wasAppLimited: this.#wasAppLimited }
-    this.path.endRound({ bytesPerMs, durationMs, ...load, ...sender, ...round }, this.#bytesMax)
+    this.path.endRound({ bytesPerMs, durationMs, ...load, ...sender, ...round }, this.#bytesMax())
     this.#wasLimited = this.#wasAppLimited = false
     this.#roundAtMs = nowMs
     this.#roundArrivedBytes = arrivedBytes
@@ -286,8 +286,8 @@ export class CongestionControl {
     return this.#turnAtMs - this.#heldAtMs > this.path.estimate.delayMs + APP_LIMITED_MS
   }
 
-  get #bytesMax(): number {
-    const bytesMax = this.#flowBytesMax
+  #bytesMax(): number {
+    const bytesMax = this.#flowBytesMax()
     // Behind the standing queue of cross traffic, packets wait at the switch and not in a receive buffer
     // (`tcp-q1024/208K`).
     return this.path.controller.hasExternalDelay
@@ -299,7 +299,7 @@ export class CongestionControl {
    * The flow-control window must last until a gap is repaired. If every round has a gap and NACKs are suppressed, that
    * takes several round trips, so the queue has to stay short (`ten-loss1`).
    */
-  get #flowBytesMax(): number {
+  #flowBytesMax(): number {
     const { bytesMax, receivers } = this.#options
     const { windowBytes, randomLossRate } = this.path.controller
     const { leastMs, delayMs, stallMs } = this.path.estimate
@@ -314,7 +314,7 @@ export class CongestionControl {
   #resize(nowMs: number): void {
     const { path, flight } = this
     const packetBytes = this.#packetBytes
-    const bytes = Math.max(FLIGHT_PACKETS_MIN * packetBytes, Math.min(path.controller.windowBytes, this.#bytesMax))
+    const bytes = Math.max(FLIGHT_PACKETS_MIN * packetBytes, Math.min(path.controller.windowBytes, this.#bytesMax()))
     this.#flightBytesMax = bytes
     const drainedBytes = Math.min(this.#drainedBytes(nowMs), this.limiting?.seenBytesMax ?? Number.POSITIVE_INFINITY)
     // New packets keep half of the window, because only their reports show that the repairs have arrived.
@@ -324,11 +324,11 @@ export class CongestionControl {
     const spacing = Math.max(packets / 4, Math.min(packets / 2, REQUEST_PACKETS))
     // A window that blocks its writer must hold a request. Small messages could postpone the tail probe for ever
     // (congestion-control.test.ts).
-    this.#spacingBytes = packetBytes * Math.floor(Math.min(spacing, (usableBytes - this.#wakeBytes) / packetBytes))
+    this.#spacingBytes = packetBytes * Math.floor(Math.min(spacing, (usableBytes - this.#wakeBytes()) / packetBytes))
   }
 
   /** The time after which an unanswered report request is overdue. */
-  get #overdueMs(): number {
+  #overdueMs(): number {
     const { delayMs, stallMs } = this.path.estimate
     if (!this.#options.isCrashTolerant || this.#hasBlockingReader) return Number.POSITIVE_INFINITY
     // Several streams can overflow a port, which then drops their requests. Sending more would make that worse
@@ -338,7 +338,7 @@ export class CongestionControl {
   }
 
   /** The rate at which the stream continues while a receiver is silent. */
-  get #silentBytesPerMs(): number {
+  #silentBytesPerMs(): number {
     const { hasDeliveryRate, deliveredBytesPerMs, controller, estimate } = this.path
     // The first window can fill a slow port, where it also holds up the ARP reply that a receiver needs to answer
     // (slow-port.test.ts).
@@ -349,12 +349,12 @@ export class CongestionControl {
   /** How many bytes of the stream are no longer in flight. */
   #drainedBytes(nowMs: number): number {
     const { flight } = this
-    const overdueMs = this.#overdueMs
+    const overdueMs = this.#overdueMs()
     if (!flight.hasSilent && nowMs <= flight.unansweredSinceMs + overdueMs) return flight.seenBytes
     // Two receivers hardly pause together, and more packets would only lengthen the queue in which theirs wait.
-    if (this.isRelayed && this.#witnessesAwaitedMs > overdueMs) return flight.seenBytes
+    if (this.isRelayed && this.#witnessesAwaitedMs() > overdueMs) return flight.seenBytes
     const sizes = { windowBytes: this.#flightBytesMax, bufferBytes: this.#options.bufferBytes / this.#streams }
-    return flight.drainedBytes({ overdueMs, bytesPerMs: this.#silentBytesPerMs, ...sizes }, nowMs)
+    return flight.drainedBytes({ overdueMs, bytesPerMs: this.#silentBytesPerMs(), ...sizes }, nowMs)
   }
 
   #refill(nowMs: number): void {

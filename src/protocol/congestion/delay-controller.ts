@@ -119,7 +119,7 @@ export class DelayController implements Controller {
   }
 
   /** The queueing delay that this member's streams have caused. */
-  get #queueMs(): number {
+  #queueMs(): number {
     return this.#estimate.delayMs - this.#estimate.leastMs - this.#external.ms
   }
 
@@ -146,7 +146,7 @@ export class DelayController implements Controller {
   /** Updates the estimate of random loss. Returns whether the round lost more than that explains. */
   #detectCongestionLoss(round: Round, isRecovering: boolean): boolean {
     const { sent, lost } = round
-    const hasQueue = this.#queueMs > Math.max(NOISE_MS, this.#stallAllowanceMs(round.streams))
+    const hasQueue = this.#queueMs() > Math.max(NOISE_MS, this.#stallAllowanceMs(round.streams))
     const isAlone = round.streams === 1
     const isUncongested = !isRecovering && this.#isUncongested(round, hasQueue)
     // Without a queue, one more lost packet is tolerated (`four-q32-stalls`).
@@ -195,13 +195,13 @@ export class DelayController implements Controller {
   #afterDelay(round: Round, isRecovering: boolean): number {
     const bytes = this.windowBytes
     const { delayMs, stallMs } = this.#estimate
-    const queueMs = this.#queueMs - this.#jitterAllowanceMs(round)
+    const queueMs = this.#queueMs() - this.#jitterAllowanceMs(round)
     const targetMs = this.#targetMs(round)
     // The queue must outlast host stalls, or the link goes idle. But if the port cannot hold that much, insisting on
     // such a queue starves TCP (delay-controller.test.ts).
     const mayBeFull = round.streams === 1 && round.lost > 0 && this.#randomLoss.rate <= LOSSY
     const excessMs = mayBeFull
-      ? this.#queueMs - 2 * targetMs
+      ? this.#queueMs() - 2 * targetMs
       : queueMs - Math.max(targetMs, stallMs, this.#stallAllowanceMs(round.streams)) * Math.sqrt(this.#share.weight)
     const external = this.#external
     if (excessMs <= 0) {

@@ -208,12 +208,12 @@ export class LimitingReceivers {
       return
     }
     if (hasPolled) this.#prune()
-    this.#addWorst(this.#lateMs, highest(this.#lateMs, this.#sources) + LATER_MS)
-    this.#addWorst(this.#lossRates, 2 * highest(this.#lossRates, this.#sources) + MORE_LOSS)
+    this.#addWorst(this.#lateMs, highest(this.#lateMs, this.#sources()) + LATER_MS)
+    this.#addWorst(this.#lossRates, 2 * highest(this.#lossRates, this.#sources()) + MORE_LOSS)
   }
 
   /** Where the figures of the limiting receivers are. Until one has been tried, those of its section stand for it. */
-  get #sources(): number[] {
+  #sources(): number[] {
     const { hasFollowers, size } = this.#topology
     return this.ranks!.map(rank => (hasFollowers && this.#untried.has(rank) ? size + rank : rank))
   }

@@ -202,13 +202,13 @@ export class DirectStreams {
   }
 
   /** Size of the messages to this member itself that are not read, parked or not. */
-  get #unreadSelfBytes(): number {
+  #unreadSelfBytes(): number {
     const { parked, self } = this.#options
     return this.#selfBytes + parked.of('told', self.incarnation)
   }
 
   #wakeSelf(): void {
-    if (!this.#isSelfAwaited || this.#unreadSelfBytes > DIRECT_WINDOW_BYTES / 2) return
+    if (!this.#isSelfAwaited || this.#unreadSelfBytes() > DIRECT_WINDOW_BYTES / 2) return
     this.#isSelfAwaited = false
     this.#options.outbox.events.push({ type: 'drain' })
   }
@@ -219,7 +219,7 @@ export class DirectStreams {
    */
   sendToSelf(data: Uint8Array, messageClass: number, lane: Lane, check: number): boolean {
     if (this.#view === null) return false
-    if (lane === APPLICATION && this.#unreadSelfBytes >= DIRECT_WINDOW_BYTES) {
+    if (lane === APPLICATION && this.#unreadSelfBytes() >= DIRECT_WINDOW_BYTES) {
       this.#isSelfAwaited = true
       return false
     }

@@ -56,7 +56,7 @@ export class LaneGate {
 
   /** Some lane in which a message was refused has room again. */
   get hasReopened(): boolean {
-    return this.#firstReopened !== undefined
+    return this.#firstReopened() !== undefined
   }
 
   /** Ranks of the receivers for which a closed lane waits. */
@@ -87,7 +87,7 @@ export class LaneGate {
 
   /** Ends the wait of the first lane that has room again, and of those after it. Returns that lane. */
   wake(): Lane {
-    const lane = this.#firstReopened!
+    const lane = this.#firstReopened()!
     this.#awaited &= (1 << lane) - 1
     if (lane === APPLICATION) this.#stream.flow.onDrained()
     return lane
@@ -99,7 +99,7 @@ export class LaneGate {
     return lane === PROTOCOL ? this.#firstWithRoom() !== NO_LANE : this.#hasRoomForTrains(lane)
   }
 
-  get #firstReopened(): Lane | undefined {
+  #firstReopened(): Lane | undefined {
     for (let lane = APPLICATION as Lane; lane < NO_LANE; lane++)
       if (this.#isAwaited(lane) && this.isOpen(lane)) return lane
     return undefined

@@ -128,7 +128,7 @@ export class LossRecovery {
   onNack(rank: number, nack: tutti.Nack.$Properties, nowMs: number): void {
     const { endpoints, counters, windowOf, throttle } = this.#options
     this.#repair.queuedMs = throttle.congestion?.repairMs ?? 0
-    this.#hold.packetMs = this.#packetMs
+    this.#hold.packetMs = this.#packetMs()
     const gaps = gapsOf(nack)
     if (gaps === null) return countDrop(counters, 'malformed')
     let own = 0
@@ -146,7 +146,7 @@ export class LossRecovery {
     throttle.congestion?.limiting?.onNack(rank, own)
   }
 
-  get #packetMs(): number {
+  #packetMs(): number {
     const { throttle, packetBytes, mayHold } = this.#options
     return throttle.isLinkLimited && mayHold?.() ? packetBytes / throttle.congestion!.path.deliveredBytesPerMs : 0
   }

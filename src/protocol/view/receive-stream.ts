@@ -179,15 +179,15 @@ export class ReceiveStream {
 
   get isReportDue(): boolean {
     // The answers to polls are reports too, and suffice unless the application lags.
-    return this.isReportWanted || this.#unreported >= (this.role === 'polled' ? 2 : 1) * this.#options.reportPackets
+    return this.isReportWanted || this.#unreported() >= (this.role === 'polled' ? 2 : 1) * this.#options.reportPackets
   }
 
   /** A report will be due soon, so a train that leaves now may take it along. */
   get isReportNear(): boolean {
-    return this.isReportWanted || this.#unreported >= this.#options.reportPackets / 2
+    return this.isReportWanted || this.#unreported() >= this.#options.reportPackets / 2
   }
 
-  get #unreported(): number {
+  #unreported(): number {
     return distance(this.reader.consumed, this.#reported)
   }
 

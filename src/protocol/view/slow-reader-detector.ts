@@ -58,10 +58,10 @@ export class SlowReaderDetector {
   }
 
   get deadlineMs(): number {
-    return this.isCounting ? this.#nextUpdateMs : Number.POSITIVE_INFINITY
+    return this.isCounting ? this.#nextUpdateMs() : Number.POSITIVE_INFINITY
   }
 
-  get #nextUpdateMs(): number {
+  #nextUpdateMs(): number {
     return Math.min(this.counts.naming.deadlineMs, this.counts.exclusion.deadlineMs)
   }
 
@@ -78,7 +78,7 @@ export class SlowReaderDetector {
   }
 
   #atLimit(): readonly number[] {
-    const ranks = this.#others(this.#readers)
+    const ranks = this.#others(this.#readers())
     return ranks.length === 0 ? NOBODY : ranks.filter(rank => this.counts.exclusion.isAtLimit(this.#view.members[rank]))
   }
 
@@ -93,8 +93,8 @@ export class SlowReaderDetector {
     if (!isFlowHeld || consumed.min !== this.#consumed) this.#closedAtMs = nowMs
     this.#consumed = isFlowHeld ? consumed.min : Number.NaN
     this.#isStalled = nowMs - this.#closedAtMs >= STALL_MS
-    const ranks = this.#readers
-    if (ranks.length === 0 && this.#nextUpdateMs === Number.POSITIVE_INFINITY) return
+    const ranks = this.#readers()
+    if (ranks.length === 0 && this.#nextUpdateMs() === Number.POSITIVE_INFINITY) return
     this.isCounting = true
     // The counts hardly fall during a view change, and while it is not yet known whose messages are unread.
     const isClosed =
@@ -104,7 +104,7 @@ export class SlowReaderDetector {
   }
 
   /** Ranks of the members that are known to keep the window closed now. */
-  get #readers(): readonly number[] {
+  #readers(): readonly number[] {
     const out = this.#out
     if (out.isWedged || out.isPaused) return NOBODY
     const { blockingReaders } = out

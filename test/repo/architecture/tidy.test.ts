@@ -86,3 +86,9 @@ test('each file that the source names exists', () => {
   expect(filesUnder('src').flatMap(path => missingIn(textOf(path)).map(name => `${path}: ${name}`))).toEqual([])
   expect(missingIn('// See engine/engine.ts and view/engine.ts.')).toEqual(['view/engine.ts'])
 })
+
+test('code that runs for each message or turn has no private getter, which V8 does not inline', () => {
+  const hot = ['base', 'runtime', 'group/messenger.ts', 'node/sockets', 'protocol/engine', 'protocol/view']
+  const files = [...hot, 'protocol/congestion', 'protocol/multicast', 'protocol/ordering', 'protocol/relay', 'wire']
+  expect(files.flatMap(path => filesUnder(`src/${path}`)).filter(path => /^ +get #/m.test(textOf(path)))).toEqual([])
+})

@@ -3,7 +3,7 @@ export const mapMutants = [
   {
     name: 'maps: sends waiting changes into a view that the copy has not seen',
     file: 'src/runtime/send-manager.ts',
-    find: 'to === null && this.#isViewUnseen',
+    find: 'to === null && this.#isViewUnseen()',
     replace: 'false',
     tests: ['test/recipes/map/lifetimes.test.ts'],
   },

@@ -15,8 +15,8 @@ const BACKLOG = 'integrations/export/backlog'
 
 /** Mutants of the rules by which a message is kept once its `send` has resolved. */
 export const sendMutants = [
-  durable('waits for no disk by default', 'group/messenger', 'isLogged && this.#isReadFromLog', 'isLogged && false'),
-  durable('is accepted on any channel', 'group/messenger', '&& !this.#isReadFromLog', '&& false'),
+  durable('waits for no disk by default', 'group/messenger', 'isLogged && this.#isReadFromLog()', 'isLogged && false'),
+  durable('is accepted on any channel', 'group/messenger', '&& !this.#isReadFromLog()', '&& false'),
   durable('does not delay a member that leaves', 'services/durability', 'this.sends.leave(done)', 'done()'),
   late('misses the messages of a state', 'runtime/event-queue', "buildsState ? 'kept' : 'wait'", "'wait'"),
   late('is not reported', 'runtime/event-queue', '        this.#watchKept()\n', ''),

@@ -69,7 +69,7 @@ export class OverdueReports {
     const hasAdvanced = received.min !== this.#received || consumed.min !== this.#consumed
     if (hasAdvanced || !isWaiting) this.#isAwaited = false
     const isUrgent =
-      (this.#hasLimiting ? out.isFlowHeld : isHeld) || this.#isAwaited || distance(lastSafe, received.min) > 0
+      (this.#hasLimiting() ? out.isFlowHeld : isHeld) || this.#isAwaited || distance(lastSafe, received.min) > 0
     const begins = hasAdvanced || (isUrgent && !this.#isUrgent) || this.sinceMs === Number.POSITIVE_INFINITY
     this.#received = received.min
     this.#consumed = consumed.min
@@ -87,7 +87,7 @@ export class OverdueReports {
     const waitedMs = nowMs - this.sinceMs - slackMs
     // A view change may need the votes of the unreachable members, and only an answer ends their suspicion.
     if (out.isWedged) return { waiting: [...this.#requests.keys()] }
-    const limiting = this.#hasLimiting && !out.isFlowHeld ? out.waitingFor : []
+    const limiting = this.#hasLimiting() && !out.isFlowHeld ? out.waitingFor : []
     // These are asked at once, because a reader that is slow but steady makes progress all the time.
     const readers = [...new Set([...laggingReadersOf(out), ...out.blockingReaders, ...limiting])].slice(
       0,
@@ -119,7 +119,7 @@ export class OverdueReports {
   }
 
   /** The congestion window waits only for members that report directly. */
-  get #hasLimiting(): boolean {
+  #hasLimiting(): boolean {
     return this.#options.out.throttle.congestion?.limiting?.ranks !== undefined
   }
 

@@ -64,18 +64,18 @@ export class SharedWindow {
   onConsumed(seq: number): void {
     const bytes = this.#packets.bytesUpTo(seq)
     this.#requested = later(this.#requested, seq)
-    if (this.#isActive) this.#resize(this.#flow.windowBytes + bytes - this.#consumedBytes)
+    if (this.#isActive()) this.#resize(this.#flow.windowBytes + bytes - this.#consumedBytes)
     this.#consumedBytes = bytes
   }
 
   /** Ends a heartbeat period. After two idle ones, the window returns to its initial size. */
   endPeriod(): void {
-    if (!this.#isActive) this.#resize(this.#initialBytes)
+    if (!this.#isActive()) this.#resize(this.#initialBytes)
     this.#wereActive = this.#active
     this.#active = new Set()
   }
 
-  get #isActive(): boolean {
+  #isActive(): boolean {
     return this.#active.has(this.#self) || this.#wereActive.has(this.#self)
   }
 
