@@ -60,7 +60,7 @@ export interface InterfaceReport {
   readonly trainsJoined: boolean
   /** Whether one system call can read all packets that wait, even if they arrive one by one (recvmmsg). */
   readonly batchedReads: boolean
-  /** State of rx-udp-gro-forwarding. If it is off, multicast packets from other hosts are received one at a time. */
+  /** State of rx-udp-gro-forwarding. It matters only on a veth device, and only with GRO switched on. */
   readonly groForwarding: 'on' | 'off' | 'unknown'
   readonly packetBytes: number
   readonly receiveBufferBytes: number
@@ -321,9 +321,6 @@ function adviceFor(
   }
   if (RUNTIME === 'node' && native && !seen.batchedReads) {
     advice.push('Each packet is read by its own system call, at three times the cost: allow `recvmmsg` in the sandbox.')
-  }
-  if (seen.groForwarding === 'off') {
-    advice.push(`For higher rates from other hosts, run \`ethtool -K ${at.name} rx-udp-gro-forwarding on\`.`)
   }
   if (CAN_SIZE_BUFFERS && seen.receiveBufferBytes < BUFFER_BYTES_LOW) {
     advice.push(
