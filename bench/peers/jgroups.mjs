@@ -74,11 +74,12 @@ export class JGroups {
     }
   }
 
-  async run(shape, order, periods, hosts) {
+  /** Returns the processes of a group. */
+  start(shape, order, hosts) {
     const port = freePort()
     const folder = this.#folder
     const stack = join(folder, `${this.#isTuned ? 'tuned-' : ''}${STACKS[order]}`)
-    const members = Array.from({ length: shape.members }, (_, i) => {
+    return Array.from({ length: shape.members }, (_, i) => {
       const options = {
         'java.net.preferIPv4Stack': true,
         'jgroups.bind_addr': hosts?.address(i) ?? '127.0.0.1',
@@ -89,8 +90,12 @@ export class JGroups {
       const flags = Object.entries(options).map(([name, value]) => `-D${name}=${value}`)
       const java = ['java', '-Xmx1g', ...flags, '-cp', `${JAR}:${folder}`, 'JGroupsMember']
       const command = [...(hosts?.launcher(i) ?? []), ...java, stack, 'bench', shape.members, shape.bytes]
-      return { member: new LineProcess(command.map(String)), helpers: [] }
+      return new LineProcess(command.map(String))
     })
+  }
+
+  async run(shape, order, periods, hosts) {
+    const members = this.start(shape, order, hosts).map(member => ({ member, helpers: [] }))
     try {
       return await measure(shape, members, periods)
     } finally {

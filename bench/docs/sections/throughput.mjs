@@ -15,9 +15,7 @@ const SAFE = { order: 'total', safe: true }
 const PRODUCTION = { ...SAFE, unicast: true, majority: true, secret: randomBytes(32).toString('hex') }
 
 const HEAP = `--import=${new URL('../../harness/application-heap.mjs', import.meta.url)}`
-const SMALL_YOUNG_GENERATION = '--max-semi-space-size=8'
-
-const withFlags = (...flags) => ({ interface: '127.0.0.1', launcher: () => ['env', `NODE_OPTIONS=${flags.join(' ')}`] })
+const WITH_HEAP = { interface: '127.0.0.1', launcher: () => ['env', `NODE_OPTIONS=${HEAP}`] }
 
 async function withDirectory(use) {
   const dir = mkdtempSync(`${tmpdir()}/log-`)
@@ -29,7 +27,7 @@ async function withDirectory(use) {
 }
 
 export default {
-  roundSeconds: 230,
+  roundSeconds: 215,
   settings: { ...PUBLISHED_PERIODS, newSeconds: 1 },
   smoke: { seconds: 0.3, warmUpSeconds: 0.1, newSeconds: 0.1 },
   columns: { messagesPerSecond: 'messages/s', cpuMicrosPerMessage: 'CPU per delivery, µs' },
@@ -45,8 +43,7 @@ export default {
       'FIFO, `batch` listener, 100 B': () => run({ program: 'batch' }, { bytes: 100 }),
       'FIFO, 1,000 B': () => run({}),
       'FIFO, 1,000 B, new processes': () => runTutti(SHAPE, FIFO, { ...periods, warmUpSeconds: newSeconds }),
-      'FIFO, 1,000 B, beside a heap of 100 MB': () => run({}, {}, withFlags(HEAP)),
-      [`the same with \`${SMALL_YOUNG_GENERATION}\``]: () => run({}, {}, withFlags(HEAP, SMALL_YOUNG_GENERATION)),
+      'FIFO, 1,000 B, beside a heap of 100 MB': () => run({}, {}, WITH_HEAP),
       'FIFO, `await send`, 1,000 B': () => run({ program: 'awaited' }),
       'FIFO, `batch` listener, 1,000 B': () => run({ program: 'batch' }),
       'FIFO, `batch` listener, `packetBytes: 32768`, 1,000 B': () => run({ program: 'batch', packetBytes: 32_768 }),

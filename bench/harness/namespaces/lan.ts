@@ -87,6 +87,19 @@ export class Lan<Host extends Namespace = Namespace> {
     )
   }
 
+  /**
+   * Chooses how packets reach the hosts: one by one, merged on arrival as by a network card (GRO), or in the sender's
+   * trains, as between containers of one host.
+   */
+  setArrivals(arrivals: 'single' | 'merged' | 'trains'): void {
+    const state = (isOn: boolean): string => (isOn ? 'on' : 'off')
+    for (const host of this.hosts) {
+      // veth merges only what comes from a peer without TSO.
+      this.switch.sh(`ethtool -K ${this.portOf(host)} tso ${state(arrivals !== 'merged')}`)
+      host.sh(`ethtool -K eth0 gro ${state(arrivals === 'merged')} tx-udp-segmentation ${state(arrivals === 'trains')}`)
+    }
+  }
+
   /** Takes the host off the network. Its interface stays up, as behind a broken switch. */
   cut(host: Host): void {
     this.switch.sh(`ip link set ${this.portOf(host)} nomaster`)
