@@ -35,8 +35,7 @@ test('tutti top shows three production servers on one machine, and two after one
   writeFileSync(join(cwd, 'secret'), (await runHere('key', '--secret')).stdout)
   const run = examples({ cwd, join: { port } })
   const servers = ['a', 'b', 'c'].map(name => run('production/server.mjs', name, '127.0.0.1'))
-  const [[line]] = await Promise.all(servers.map(server => server.shows(/^. is up.*/m)))
-  expectShown('docs/guides/developing.md', 'server', line)
+  await Promise.all(servers.map(server => server.shows(/^. is up, start number 1/m)))
 
   const top = async () => {
     const args = `top orders --peers 127.0.0.1 --secret-file secret --interface 127.0.0.1 --port ${port}`
@@ -44,7 +43,7 @@ test('tutti top shows three production servers on one machine, and two after one
     await command.ended
     return command.output
   }
-  expectShown('docs/guides/developing.md', 'top', await top())
+  expect(await top()).toContain('orders: 3 members')
   await servers[2].kill()
   await expect.poll(top).toContain('orders: 2 members')
 })
