@@ -1,5 +1,6 @@
 import type { ClockPort } from '../../base/ports.js'
 import { APPROXIMATE, type ChangeOrigin, type ReplicaOptions } from './contract.js'
+import { OldestEntry } from './oldest-entry.js'
 
 /** A new window drops at most this many expired ones, so that the first request after a flood stays short. */
 const EVICTIONS_MAX = 64
@@ -46,6 +47,8 @@ export class WindowRules {
   readonly #seenAtMs = new WeakMap<LimitWindow, number>()
   /** The latest reset of each key, oldest first, for the length of a window. `undefined` stands for all keys. */
   readonly #resets = new Map<LimitKey | undefined, Reset>()
+  readonly #oldestReset = new OldestEntry(this.#resets)
+  readonly #oldestWindows = new WeakMap<LimitWindows, OldestEntry<LimitKey, LimitWindow>>()
 
   constructor(clock: LimitClock) {
     this.#clock = clock
@@ -94,7 +97,8 @@ export class WindowRules {
 
   apply(windows: LimitWindows, change: LimitChange, { token, from: { incarnation: from } }: ChangeOrigin): undefined {
     const nowMs = this.#clock.now()
-    for (const [key, { atMs }] of this.#resets) {
+    while (this.#resets.size > 0) {
+      const [key, { atMs }] = this.#oldestReset.find()
       if (nowMs - atMs <= this.windowMs) break
       this.#resets.delete(key)
     }
@@ -116,9 +120,11 @@ export class WindowRules {
 
   /** Drops windows that have ended by `nowMs`. The map is ordered by their start, so those come first. */
   evict(windows: LimitWindows, nowMs: number, countMax: number): void {
-    const sizeMin = windows.size - countMax
-    for (const [key, window] of windows) {
-      if (windows.size <= sizeMin || this.endOf(window) > nowMs) break
+    const oldest = this.#oldestWindows.getOrInsertComputed(windows, () => new OldestEntry(windows))
+    const sizeMin = Math.max(0, windows.size - countMax)
+    while (windows.size > sizeMin) {
+      const [key, window] = oldest.find()
+      if (this.endOf(window) > nowMs) break
       windows.delete(key)
     }
   }
