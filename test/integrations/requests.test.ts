@@ -79,7 +79,17 @@ describe('the load', () => {
   test('of a first burst is spread evenly, whatever the patterns, and also to the caller itself', async () => {
     const { buses } = await busesOf('abc')
     for (const [i, pattern] of ['price.pear', 'price.*', '>'].entries()) buses[i].respond(pattern, () => 'abc'[i])
+    await sim.run(10)
     expect(tally(await all(times(90, () => buses[0].request('price.pear'))))).toEqual({ a: 30, b: 30, c: 30 })
+  })
+
+  test('of a member that has just joined is sent at once, and spread evenly', async () => {
+    const { buses } = await busesOf('abc')
+    for (const [i, bus] of buses.entries()) bus.respond('x', () => 'abc'[i])
+    const client = new TopicBus(await sim.member('client', { voter: false }))
+    const startMs = sim.nowMs
+    expect(tally(await all(times(90, () => client.request('x'))))).toEqual({ a: 30, b: 30, c: 30 })
+    expect(sim.nowMs - startMs).toBeLessThan(20)
   })
 
   test('avoids a responder whose handler hangs, even after the timeout', async () => {

@@ -24,10 +24,6 @@ export class Announcers {
   readonly #announcers = new Map<string, Announcer>()
   /** The announced prefixes with which this member has made a request. */
   readonly #used = new Set<number>()
-  /** When this member got the first view of its stint. The announcements follow that view. */
-  #enteredAtMs = Number.POSITIVE_INFINITY
-  /** 'listening': requests wait until COLLECT_MS after that view. 'entered': no request has been made since then. */
-  #phase: 'entered' | 'listening' | 'ready' = 'entered'
 
   /** @param onChanged  `collect` must be called again for each topic */
   constructor(context: MemberContext, tell: SendNotice, onChanged: () => void) {
@@ -38,9 +34,8 @@ export class Announcers {
 
   /** Watches the members that may respond to that topic. Returns false while requests should wait for their lists. */
   collect(bus: string, topic: string): boolean {
-    if (this.#phase === 'entered') this.#listen()
     const prefixes = prefixesOfTopic(bus, topic)
-    let isCollected = this.#phase === 'ready'
+    let isCollected = true
     for (const [incarnation, announcer] of this.#announcers) {
       for (const prefix of prefixes) {
         if (!announcer.prefixes.has(prefix)) continue
@@ -50,13 +45,6 @@ export class Announcers {
       }
     }
     return isCollected
-  }
-
-  onEntered(): void {
-    this.#enteredAtMs = this.#context.clock.now()
-    this.#phase = 'entered'
-    this.#context.driver.cancel(this.#stopListening)
-    this.#onChanged()
   }
 
   onAnnounced(incarnation: string, announced: readonly number[]): void {
@@ -93,17 +81,6 @@ export class Announcers {
     const announcers = [...this.#announcers.values()]
     for (const prefix of this.#used)
       if (!announcers.some(({ prefixes }) => prefixes.has(prefix))) this.#used.delete(prefix)
-  }
-
-  #listen(): void {
-    const leftMs = Math.min(COLLECT_MS, this.#enteredAtMs + COLLECT_MS - this.#context.clock.now())
-    this.#phase = leftMs > 0 ? 'listening' : 'ready'
-    if (leftMs > 0) this.#context.driver.after(leftMs, this.#stopListening)
-  }
-
-  readonly #stopListening = (): void => {
-    this.#phase = 'ready'
-    this.#onChanged()
   }
 
   #watch(incarnation: string, announcer: Announcer, state: 'awaited' | 'watched'): void {

@@ -114,10 +114,6 @@ export class ResponderDirectory {
     return `${clause(names, 'had a responder, but has', 'had responders, but have')} dropped out of the group`
   }
 
-  onEntered(): void {
-    this.#announcers.onEntered()
-  }
-
   onAnnounced(incarnation: string, prefixes: readonly number[]): void {
     this.#announcers.onAnnounced(incarnation, prefixes)
   }

@@ -45,7 +45,6 @@ export class Responders implements Service {
   onView({ view, change }: ViewEvent): void {
     const present = new Set(view.members.map(({ incarnation }) => incarnation))
     this.directory.keep(incarnation => present.has(incarnation))
-    if (change.stayed.length === 0) this.directory.onEntered()
     this.#own.forgetFormerMembers()
     if (change.stayed.length < view.members.length) this.#own.announceAgain()
   }

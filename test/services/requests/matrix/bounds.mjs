@@ -53,7 +53,7 @@ export const BOUNDS = {
   unequal: [3, 610],
   'bad-key': [22, 460],
   'rare-hung': [27, 1_600],
-  'short-lived': [0, 160],
+  'short-lived': [0, 20],
   'wildcard-hung': [2, 310],
   'type-hung': [3, 230],
   'type-hung-60': [3, 3_100],
