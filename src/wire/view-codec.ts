@@ -38,7 +38,7 @@ export interface ViewDecision {
   readonly gone: readonly number[]
   /** Those of `gone` that take part in the decision. */
   readonly graceful?: readonly number[] | undefined
-  /** How much of the probation had passed at the proposer. Known if both views have seats. */
+  /** How much of the probation had passed at the proposer, for every member of `next` that may ever vote. */
   readonly tenureMs?: number | undefined
 }
 

@@ -114,7 +114,7 @@ export const seatMutants = [
   mutant(
     'a joiner skips the probation of a group that has just restarted',
     'protocol/membership/leases/leadership.ts',
-    'Math.min(nowMs - this.#probationFromMs, PROBATION_MS)',
+    'Math.min(nowMs - fromMs, PROBATION_MS)',
     'PROBATION_MS',
     MOVES,
   ),

@@ -444,6 +444,13 @@ export const viewMutants = [
     tests: ['test/protocol/scenarios/quorum-min.test.ts'],
   },
   {
+    name: 'tells a client that a new voter has served its probation',
+    file: 'src/protocol/membership/leases/leadership.ts',
+    find: 'this.#lastEntryMs(next, nowMs)',
+    replace: 'NEVER',
+    tests: ['test/protocol/scenarios/client-leases.test.ts'],
+  },
+  {
     name: 'keeps a lock for the whole timeout without a stall',
     file: 'src/protocol/membership/leases/stall-credit.ts',
     find: 'Math.min(pauses.msSince(leaseEndMs - LEASE_MS), creditMsMax)',
