@@ -52,9 +52,10 @@ export async function* decodeBackup(chunks: AsyncIterable<Uint8Array>, name: str
     checkFirstLine(Buffer.from(await input.take(FIRST_LINE.length)).toString('latin1'), name)
     for (let next = 1; ;) {
       const { offset } = input
-      const head = await input.take(BLOCK_HEADER_BYTES)
-      if (head.length < BLOCK_HEADER_BYTES) throw damaged(name, `is incomplete: it ends after ${input.offset} bytes`)
-      const bytes = Buffer.concat([head, await input.take(blockBytes(head, 0) - BLOCK_HEADER_BYTES)])
+      const head = await input.peek(BLOCK_HEADER_BYTES)
+      if (head.length < BLOCK_HEADER_BYTES)
+        throw damaged(name, `is incomplete: it ends after ${offset + head.length} bytes`)
+      const bytes = await input.take(blockBytes(head, 0))
       if (bytes.length < blockBytes(head, 0))
         throw damaged(name, `is incomplete or damaged: it ends inside the block at offset ${offset}`)
       const block = readBlock(bytes, 0, SALT)
@@ -80,32 +81,39 @@ function checkFirstLine(line: string, name: string): void {
 export const damaged = (name: string, problem: string): TuttiError =>
   new TuttiError('ERR_TUTTI_LOG_CORRUPT', `The backup ${name} ${problem}. Use another one.`)
 
-/** Reads a stream in pieces of given lengths. */
+/** Reads a stream in pieces of given lengths. It copies only the pieces that span several chunks. */
 class Input {
   offset = 0
   readonly #chunks: AsyncIterator<Uint8Array>
-  #rest: Uint8Array = new Uint8Array()
+  readonly #unread: Uint8Array[] = []
+  #unreadBytes = 0
 
   constructor(chunks: AsyncIterable<Uint8Array>) {
     this.#chunks = chunks[Symbol.asyncIterator]()
   }
 
   /** Returns fewer bytes only at the end of the stream. */
-  async take(length: number): Promise<Uint8Array> {
-    const pieces: Uint8Array[] = []
-    for (let left = length; left > 0;) {
-      if (this.#rest.length === 0) {
-        const { done, value } = await this.#chunks.next()
-        if (done) break
-        this.#rest = value
-      }
-      const piece = this.#rest.subarray(0, left)
-      pieces.push(piece)
-      this.#rest = this.#rest.subarray(piece.length)
-      this.offset += piece.length
-      left -= piece.length
+  async peek(length: number): Promise<Uint8Array> {
+    while (this.#unreadBytes < length) {
+      const { done, value } = await this.#chunks.next()
+      if (done) break
+      this.#unread.push(value)
+      this.#unreadBytes += value.length
     }
-    return Buffer.concat(pieces)
+    const [first] = this.#unread
+    if (first !== undefined && first.length >= length) return first.subarray(0, length)
+    return Buffer.concat(this.#unread, Math.min(length, this.#unreadBytes))
+  }
+
+  /** Like `peek`, and moves past the bytes. */
+  async take(length: number): Promise<Uint8Array> {
+    const bytes = await this.peek(length)
+    this.offset += bytes.length
+    this.#unreadBytes -= bytes.length
+    // `peek` has read no further than it had to, so the rest is in the last chunk.
+    const last = this.#unread.splice(0).at(-1)!
+    if (this.#unreadBytes > 0) this.#unread.push(last.subarray(-this.#unreadBytes))
+    return bytes
   }
 
   async close(): Promise<void> {

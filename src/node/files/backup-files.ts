@@ -10,6 +10,8 @@ import { PRIVATE_DIRECTORY } from './file-access.js'
 import { openDirectory, readDirectory } from './file-disk.js'
 
 const READ_BYTES = 1_048_576
+/** The most that `writeFile` passes to the system at once. */
+const WRITE_BYTES = 524_288
 /** The folder in a log's directory in which a restored or salvaged log is built. */
 const DRAFT = 'restoring'
 
@@ -35,7 +37,7 @@ export async function writeBackupFile(
   const draft = `${path}.${randomBytes(4).toString('hex')}.tmp`
   const write = async (): Promise<BackupSummary> => {
     const file = await open(draft, 'wx', 0o600)
-    await writeFile(file, bytes)
+    await writeFile(file, inFullWrites(bytes))
       .then(() => file.sync())
       .finally(() => file.close())
     const summary = await verify(readBackupFile(draft), path)
@@ -48,6 +50,25 @@ export async function writeBackupFile(
   return undoingOnFailure(() => removeNow(draft), write).catch(error => {
     throw (error as NodeJS.ErrnoException).syscall === undefined ? error : unwritable(path, error)
   })
+}
+
+/**
+ * Joins chunks, because each write costs a round trip to the thread pool, and the parts from a running group are small.
+ * All results share one buffer, so each must be written before the next one is requested.
+ */
+async function* inFullWrites(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const buffer = Buffer.allocUnsafe(WRITE_BYTES)
+  let length = 0
+  for await (const chunk of chunks) {
+    for (let at = 0; at < chunk.length;) {
+      const piece = chunk.subarray(at, at + WRITE_BYTES - length)
+      buffer.set(piece, length)
+      at += piece.length
+      length = (length + piece.length) % WRITE_BYTES
+      if (length === 0) yield buffer
+    }
+  }
+  yield buffer.subarray(0, length)
 }
 
 async function refuseExisting(path: string): Promise<void> {
