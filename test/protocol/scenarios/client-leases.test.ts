@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import type { Group, JoinOptions } from 'tutti'
 import { lock } from 'tutti/lock'
 import { expect, test } from 'vitest'
@@ -18,8 +19,10 @@ async function servers(names: string, options: JoinOptions, seed = 1): Promise<W
 /** Resolves when the member has the lock, which it holds until the returned signal aborts. */
 const hold = (group: Group): Promise<AbortSignal> =>
   new Promise(resolve => {
-    const work = ({ signal }) => new Promise(end => (resolve(signal), signal.addEventListener('abort', end)))
-    lock(group, 'job', work).catch(() => {})
+    lock(group, 'job', ({ signal }) => {
+      resolve(signal)
+      return once(signal, 'abort')
+    }).catch(() => {})
   })
 
 test.each([{ servers: 3 }, { quorumMin: 2 }])('new clients get a free lock at once, with %j', async options => {
