@@ -15,6 +15,7 @@ type OpenStates = ReadonlyMap<string, { readonly copy: Copy; readonly writes: Wr
  * writes that were made under that lock.
  */
 export class WriteQueues implements LocalWrites {
+  readonly withUnsent = new Set<Copy>()
   readonly #open: OpenStates
 
   constructor(open: OpenStates) {
@@ -22,8 +23,7 @@ export class WriteQueues implements LocalWrites {
   }
 
   get hasUnsent(): boolean {
-    for (const { copy, writes } of this.#open.values())
-      if (writes.hasUnsent && copy.isCurrent && !copy.traits.trailsOtherWrites) return true
+    for (const { isCurrent, traits } of this.withUnsent) if (isCurrent && !traits.trailsOtherWrites) return true
     return false
   }
 
