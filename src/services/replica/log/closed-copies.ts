@@ -1,5 +1,7 @@
+import type { ReplicaSnapshot } from '../../../log/checkpoint-state.js'
 import type { Machine } from '../../machines/contract.js'
-import type { IndexedState } from '../machine.js'
+import type { EncodedChange, IndexedState, LoggedEvent } from '../machine.js'
+import { ITEM_BYTES, keptEvent } from './state-stash.js'
 
 /** For all copies together, because they do not count against the quota. */
 const BYTES_MAX = 2 << 20
@@ -10,22 +12,83 @@ export interface ClosedCopy extends IndexedState {
   readonly machine: Machine
 }
 
-const bytesOf = ({ machine, state }: ClosedCopy): number => COPY_BYTES + machine.sizeOf!(state).bytes
+interface KeptCopy extends ClosedCopy {
+  /** All changes that were delivered since the copy was closed. Undefined if some are missing. */
+  events: LoggedEvent[] | undefined
+  readonly dataBytes: number
+  eventBytes: number
+  /** No checkpoint needs the copy. */
+  isSpare: boolean
+}
+
+const bytesOf = ({ dataBytes, eventBytes }: KeptCopy): number => dataBytes + eventBytes
+
+export const snapshotOfClosed = (name: string, { index, machine, state }: ClosedCopy): ReplicaSnapshot => ({
+  name,
+  index,
+  chunks: machine.snapshot!(state),
+})
 
 /**
- * By name: the smallest of the counted states that were closed since the last checkpoint. To compute one from the log
- * would take as much memory as it ever had, which other states may have taken since.
+ * The smallest of the counted states that this member has closed. To compute one from the log would mean reading the
+ * other states too. It would also take as much memory as the state ever had, which other states may have taken since.
  */
-export class ClosedCopies extends Map<string, ClosedCopy> {
-  get bytes(): number {
-    let bytes = 0
-    for (const copy of this.values()) bytes += bytesOf(copy)
-    return bytes
+export class ClosedCopies {
+  bytes = 0
+  /** From the oldest to the newest. */
+  readonly #byName = new Map<string, KeptCopy>()
+
+  get byName(): ReadonlyMap<string, Readonly<KeptCopy>> {
+    return this.#byName
   }
 
-  keep(name: string, copy: ClosedCopy): void {
-    this.set(name, copy)
-    // One is enough: the largest copy takes at least as much as the new one.
-    if (this.bytes > BYTES_MAX) this.delete([...this].reduce((a, b) => (bytesOf(b[1]) > bytesOf(a[1]) ? b : a))[0])
+  /** @param isUpToDate  the copy has every change that was delivered so far */
+  keep(name: string, copy: ClosedCopy, isUpToDate: boolean): void {
+    const dataBytes = COPY_BYTES + copy.machine.sizeOf!(copy.state).bytes
+    this.delete(name)
+    if (dataBytes > BYTES_MAX) return
+    this.#byName.set(name, { ...copy, events: isUpToDate ? [] : undefined, dataBytes, eventBytes: 0, isSpare: false })
+    this.#grow(dataBytes)
+  }
+
+  onChange(name: string, change: EncodedChange): void {
+    const kept = this.#byName.get(name)
+    if (kept?.events === undefined) return
+    const bytes = ITEM_BYTES + change.bytes.length
+    kept.events.push(keptEvent({ kind: 'change', name, index: change.origin.index, change }))
+    kept.eventBytes += bytes
+    this.#grow(bytes)
+  }
+
+  /** The copies that are kept so far give way to later ones. */
+  release(): void {
+    for (const kept of this.#byName.values()) kept.isSpare = true
+  }
+
+  delete(name: string): void {
+    const kept = this.#byName.get(name)
+    this.#byName.delete(name)
+    if (kept !== undefined) this.bytes -= bytesOf(kept)
+  }
+
+  clear(): void {
+    this.#byName.clear()
+    this.bytes = 0
+  }
+
+  #grow(bytes: number): void {
+    this.bytes += bytes
+    while (this.bytes > BYTES_MAX) this.#evict()
+  }
+
+  /** Takes the oldest spare copy, or else the largest one. A copy loses its changes before its data. */
+  #evict(): void {
+    const [name, kept] =
+      this.#byName.entries().find(([, { isSpare }]) => isSpare) ??
+      this.#byName.entries().reduce((a, b) => (bytesOf(b[1]) > bytesOf(a[1]) ? b : a))
+    if (kept.eventBytes === 0) return this.delete(name)
+    this.bytes -= kept.eventBytes
+    kept.events = undefined
+    kept.eventBytes = 0
   }
 }

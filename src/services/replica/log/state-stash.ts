@@ -10,7 +10,13 @@ const BYTES_MAX = 256 << 20
 /** The stash is emptied after this time without a load. */
 const IDLE_MS = 10_000
 /** About what a chunk or an event takes besides its bytes. */
-const ITEM_BYTES = 400
+export const ITEM_BYTES = 400
+
+/** A change with its own bytes, so that it holds neither a block of the log nor a receive buffer in memory. */
+export const keptEvent = (event: Extract<LoggedEvent, { kind: 'change' }>): LoggedEvent => ({
+  ...event,
+  change: { ...event.change, bytes: Buffer.from(event.change.bytes) },
+})
 
 export interface StashedState {
   saved?: ReplicaSnapshot
@@ -64,10 +70,7 @@ export class StashPass {
 
   keepEvent(event: LoggedEvent): void {
     if (event.kind === 'change') {
-      const { bytes } = event.change
-      // A copy, or the event would hold a whole block of the log in memory.
-      const state = this.#reserve(event.name, bytes.length)
-      state?.events.push({ ...event, change: { ...event.change, bytes: Buffer.from(bytes) } })
+      this.#reserve(event.name, event.change.bytes.length)?.events.push(keptEvent(event))
     } else {
       const length = event.kind === 'initial' ? event.parts.reduce((sum, part) => sum + part.length, 0) : 0
       this.#reserve(event.name, length)?.events.push(event)
