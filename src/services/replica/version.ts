@@ -38,5 +38,9 @@ export const contains = (later: Version, earlier: Version): boolean => commonCou
 export const isSameVersion = (a: Version | null, b: Version | null): boolean =>
   a === null || b === null ? a === b : a.count === b.count && contains(a, b)
 
+/** The highest count among the versions of these states. With logs, that is the index of the last change. */
+export const highestCount = (states: Iterable<{ readonly version: Version }>): number =>
+  Iterator.from(states).reduce((count, { version }) => Math.max(count, version.count), 0)
+
 /** The version after the message with that index, where indexes number the changes. */
 export const versionAt = (lineage: string, index: number): Version => ({ epochs: [[lineage, 0]], count: index })

@@ -1,8 +1,14 @@
 // @module-tag slow
 
+import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
+import { runOnce } from 'tutti/run-once'
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import * as builtIn from '../../../src/services/replica/built-in.js'
+import { Copy } from '../../../src/services/replica/copy.js'
 import { StashPass } from '../../../src/services/replica/log/state-stash.js'
+import { OpenState } from '../../../src/services/replica/open-state.js'
+import { WriteQueue } from '../../../src/services/replica/writes/write-queue.js'
 import { SimFile } from '../../../src/sim/sim-file.js'
 import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 import { LOGS, servers } from './shop.js'
@@ -98,12 +104,97 @@ describe('ten times as many states take about as many reads', () => {
     }))
 })
 
+describe('a small closed map opens without a read', () => {
+  /** Servers a and b, of which a has written the maps 0 and 1, and has closed the map 1. */
+  async function closed(options = {}) {
+    const world = await shop(2, { servers: 2, ...options }, 'ab')
+    const expected = [...world.maps[1]]
+    world.maps[1].close()
+    await world.sim.run(500)
+    async function expectReopened(entries = expected) {
+      const bytes = await bytesRead(async () => {
+        const map = await world.sim.until(world.open(1))
+        expect([...map]).toEqual(entries)
+        map.close()
+      })
+      return bytes
+    }
+    async function writeAtOther(key, value) {
+      const other = await world.sim.until(world.open(1, 'b'))
+      await world.sim.until(other.set(key, value))
+      const entries = [...other]
+      other.close()
+      await world.sim.run(500)
+      return entries
+    }
+    return { ...world, expectReopened, writeAtOther }
+  }
+
+  test.each([
+    ['by default', {}],
+    ['without automatic checkpoints', { log: { dir: 'log', checkpointBytes: Number.POSITIVE_INFINITY } }],
+  ])('before and after a checkpoint, %s', async (_, options) => {
+    const { checkpoint, expectReopened } = await closed(options)
+    expect(await expectReopened()).toBe(0)
+    await checkpoint('a')
+    expect(await expectReopened()).toBe(0)
+  })
+
+  test('with the changes that another member has made since', async () => {
+    const { expectReopened, writeAtOther } = await closed()
+    expect(await expectReopened(await writeAtOther('late', 1))).toBe(0)
+  })
+
+  test('unless those changes have outgrown the memory for closed maps', async () => {
+    const { expectReopened, writeAtOther } = await closed()
+    for (const i of range(5)) await writeAtOther('late', String(i).repeat(500_000))
+    expect(await expectReopened(await writeAtOther('late', 1))).toBeGreaterThan(0)
+  })
+
+  test('and is empty if it was dropped', async () => {
+    const { sim, groups, expectReopened } = await closed()
+    await sim.until(groups.b.drop('map map 1'))
+    await sim.run(500)
+    await expectReopened([])
+  })
+})
+
+describe('ten times as many open maps take as many steps', () => {
+  /** How often `act` looks at a copy, a write queue or the traits of a state beside that many maps. */
+  async function stepsBeside(count, act) {
+    const { sim, join } = servers({ servers: 1 })
+    const group = await join('a')
+    await sim.until(Promise.all(range(count).map(i => ReplicatedMap.open(group, `tenant ${i}`))))
+    await sim.until(lock(group, 'first', () => {}))
+    await sim.run(1_000)
+    const spies = [
+      vi.spyOn(Copy.prototype, 'isCurrent', 'get'),
+      vi.spyOn(Copy.prototype, 'size', 'get'),
+      vi.spyOn(OpenState.prototype, 'isUsed', 'get'),
+      vi.spyOn(WriteQueue.prototype, 'hasUnsent', 'get'),
+      vi.spyOn(builtIn, 'traitsOf'),
+    ]
+    await sim.until(act(group))
+    const steps = spies.map(spy => spy.mock.calls.length)
+    vi.restoreAllMocks()
+    return steps
+  }
+
+  test.each([
+    ['for a lock', group => lock(group, 'second', () => {})],
+    ['for runOnce', group => runOnce(group, 'job')],
+    ['for one more map', group => ReplicatedMap.open(group, 'new')],
+  ])('%s', async (_, act) => {
+    expect(await stepsBeside(100, act)).toEqual(await stepsBeside(10, act))
+  })
+})
+
 describe('a state that waits in the stash', () => {
   /** Servers a and b, of which a has just stashed the maps 2 and 3. Nobody has these open. */
   async function stashed() {
     const world = await shop(4, { servers: 2 }, 'ab')
-    const { sim, open, maps } = world
-    for (const map of maps) map.close()
+    const { sim, open, restart } = world
+    await restart()
     await sim.run(11_000)
     for (const i of [0, 1]) await sim.until(open(i))
     return world

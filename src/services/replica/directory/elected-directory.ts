@@ -1,6 +1,6 @@
 import { evictOldest } from '../../../base/recent.js'
 import type { View } from '../../../base/types.js'
-import type { DirectoryReport, Holder, KnownState, ReplicaStatus, Tombstone } from '../messages.js'
+import type { DirectoryReport, Holder, KnownState, ReplicaStatus, SavedDirectory, Tombstone } from '../messages.js'
 import { branch, commonCount, isSameVersion, UNCHANGED, type Version } from '../version.js'
 import { Directory, type DirectoryEntry } from './directory.js'
 
@@ -36,7 +36,7 @@ export interface ElectedEntry extends DirectoryEntry {
  *    outside the view.
  */
 export class ElectedDirectory extends Directory<ElectedEntry> {
-  readonly #tombstones = new Map<string, Version>()
+  #tombstones = new Map<string, Version>()
 
   constructor(view: View, reports: ReadonlyMap<string, DirectoryReport>) {
     super(view, reports)
@@ -63,6 +63,11 @@ export class ElectedDirectory extends Directory<ElectedEntry> {
 
   get tombstones(): Tombstone[] {
     return [...this.#tombstones]
+  }
+
+  override restore(saved: SavedDirectory): void {
+    super.restore(saved)
+    this.#tombstones = new Map(saved.tombstones)
   }
 
   awaited(name: string): readonly Holder[] {

@@ -94,6 +94,10 @@ export class ElectedSource implements StateSource {
     }
   }
 
+  onFilled(): void {
+    this.#absences.onDirectory(this.round.directory!)
+  }
+
   /**
    * Ends a closed state whose remaining holders are outdated and long gone. Not sooner: a holder that is cut off for a
    * moment still has confirmed changes. The senior member decides, because it has watched for the longest time.
