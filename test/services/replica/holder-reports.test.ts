@@ -58,7 +58,8 @@ test('the next members take over if those three crash together', { tags: 'slow' 
   const reporters = watchReports()
   for (const name of 'abc') world.crash(name)
   await world.untilOne(...'defg')
-  expect(await awaitedAt(world, 'g')).toEqual(['holder'])
+  await world.until(world.spawn('h'))
+  expect(await awaitedAt(world, 'h')).toEqual(['holder'])
   expect(reporters()).toBe('def')
 })
 

@@ -153,7 +153,7 @@ describe('a small closed map opens without a read', () => {
 
   test('and is empty if it was dropped', async () => {
     const { sim, groups, expectReopened } = await closed()
-    await sim.until(groups.b.drop('map map 1'))
+    await sim.until(groups.b.dropState('map map 1'))
     await sim.run(500)
     await expectReopened([])
   })

@@ -1,4 +1,4 @@
-import type { Group, JoinOptions } from 'tutti'
+import { type Group, type JoinOptions, pack } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { ReplicatedMap } from 'tutti/map'
 import { afterEach, describe, expect, test, vi } from 'vitest'
@@ -46,19 +46,19 @@ function watchReports(): () => string[] {
 const times = (count: number, kind: string): string[] => range(count).map(() => kind)
 
 describe.each(FORMS)('%s', (_, options) => {
-  test('a visit causes as much traffic with 100 maps as with 5', { tags: 'slow' }, async () => {
+  test('the notices of a visit are as long with 100 maps as with 5', { tags: 'slow' }, async () => {
     async function visitBytes(count: number): Promise<number> {
       const { sim, join, maps } = await tenants(count, options)
       await sim.until(maps[0].set('tea', 3))
-      const before = sim.traffic.bytes
+      const send = vi.spyOn(NoticeStream.prototype, 'send').mockClear()
       const visitor = await join('cron', VISITOR)
       await sim.until(new TopicBus(visitor).publish('news', 1, { queue: false }))
       await sim.run(100)
       await sim.until(visitor.leave())
       await sim.run(500)
-      return sim.traffic.bytes - before
+      return send.mock.calls.reduce((bytes, [notice]) => bytes + pack(notice).length, 0)
     }
-    expect(await visitBytes(100)).toBeLessThan(1.2 * (await visitBytes(5)))
+    expect(await visitBytes(100)).toBeLessThan(1.1 * (await visitBytes(5)))
   })
 
   test('a visitor that opens a map later misses neither a change nor a notice', { tags: 'slow' }, async () => {
@@ -97,13 +97,13 @@ test('a visitor lists the states', async () => {
 
 test('a visitor gets the retained values of a channel that it receives, without the directory', async () => {
   const { sim, groups, join } = await tenants(2)
-  const publisher = new TopicBus(groups.a.channel('news'))
+  const publisher = new TopicBus(groups.a, 'news')
   await sim.until(publisher.publish('price', 1, { retain: true }))
   const visitor = await join('cron', VISITOR)
   await sim.run(500)
   const channel = visitor.channel('news', { receive: true })
   const received = vi.fn()
-  void new TopicBus(channel)
+  void new TopicBus(visitor, 'news')
   channel.on('message', received)
   await sim.run(500)
   await sim.until(publisher.publish('price', 2, { retain: true }))
