@@ -29,6 +29,8 @@ export class CanonicalScanner {
   binaryBytes = 0
   readonly #bytes: Buffer
   readonly #end: number
+  /** It reads a float several times as fast as the Buffer does, but most small values have none. */
+  #view: DataView | undefined
 
   constructor(bytes: Buffer) {
     this.#bytes = bytes
@@ -48,6 +50,7 @@ export class CanonicalScanner {
     if (code < 0x90) return this.#object(at, at + 1, code - 0x80, depth)
     if (code < 0xa0) return this.#array(at + 1, code - 0x90, depth)
     if (code < 0xc0) return this.#text(at + 1, code - 0xa0)
+    if (code === 0xcb) return this.#float(at + 1)
     return this.#sized(code, at, depth)
   }
 
@@ -55,7 +58,6 @@ export class CanonicalScanner {
   #sized(code: number, at: number, depth: number): number {
     const after = (exponent: number): number => at + 1 + (1 << exponent)
     if (code >= 0xcc && code <= 0xce) return this.#unsigned(at, code - 0xcc, 0x80) < 0 ? FAILED : after(code - 0xcc)
-    if (code === 0xcb) return this.#float(at + 1)
     if (code >= 0xd9 && code <= 0xdb) return this.#text(after(code - 0xd9), this.#unsigned(at, code - 0xd9, 32))
     if (code >= 0xd0 && code <= 0xd2) return this.#signed(at + 1, code - 0xd0)
     if (code >= 0xc4 && code <= 0xc6) return this.#binary(after(code - 0xc4), this.#unsigned(at, code - 0xc4, 0))
@@ -72,7 +74,11 @@ export class CanonicalScanner {
 
   /** The number of 2 ** `exponent` bytes after the type at `at`, or -1 if it is incomplete. */
   #number(at: number, exponent: number): number {
-    return at + (1 << exponent) < this.#end ? this.#bytes.readUIntBE(at + 1, 1 << exponent) : -1
+    const last = at + (1 << exponent)
+    if (last >= this.#end) return -1
+    let number = 0
+    for (let i = at + 1; i <= last; i++) number = 0x100 * number + this.#bytes[i]
+    return number
   }
 
   /** Like `#number`, but also -1 if a shorter type could hold it. */
@@ -88,7 +94,8 @@ export class CanonicalScanner {
 
   #float(at: number): number {
     if (at + 8 > this.#end) return FAILED
-    const number = this.#bytes.readDoubleBE(at)
+    this.#view ??= new DataView(this.#bytes.buffer, this.#bytes.byteOffset, this.#end)
+    const number = this.#view.getFloat64(at)
     const isInteger = Number.isInteger(number) && number < 2 ** 32 && number >= -(2 ** 31)
     return isInteger || Number.isNaN(number) ? FAILED : at + 8
   }
