@@ -11,19 +11,19 @@ import type { DirectoryReport, KnownState, ReplicaStatus } from '../messages.js'
 import { highestCount, isSameVersion } from '../version.js'
 
 /** By name: the copies that one member held at the end of a round, with the versions that they had then. */
-export type Holdings = ReadonlyMap<string, ReplicaStatus>
+export type HeldCopies = ReadonlyMap<string, ReplicaStatus>
 
 const DIGEST_DIGITS = 32
 
 /** The last directory as this member remembers it at the start of a round. */
 export class ReportBase {
   readonly #last: Pick<DirectoryReport, 'known' | 'tombstones'>
-  readonly #holdings: ReadonlyMap<string, Holdings>
+  readonly #holdings: ReadonlyMap<string, HeldCopies>
 
   /** @param holdings  by incarnation */
   constructor(
     { known, tombstones }: Pick<DirectoryReport, 'known' | 'tombstones'>,
-    holdings: ReadonlyMap<string, Holdings>,
+    holdings: ReadonlyMap<string, HeldCopies>,
   ) {
     this.#last = { known, tombstones }
     this.#holdings = holdings
@@ -68,7 +68,7 @@ export function haveOneBase(reports: Iterable<DirectoryReport>): boolean {
 /** The states of the last directory as a member reports them, given the copies that it held then and has now. */
 export function reportedStates(
   known: readonly KnownState[],
-  held: Holdings | undefined,
+  held: HeldCopies | undefined,
   statuses: readonly ReplicaStatus[],
   listsHolders: boolean,
 ): KnownState[] {
