@@ -4,7 +4,6 @@ import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import * as builtIn from '../../../src/services/replica/built-in.js'
 import { Copy } from '../../../src/services/replica/copy.js'
 import { StashPass } from '../../../src/services/replica/log/state-stash.js'
 import { OpenState } from '../../../src/services/replica/open-state.js'
@@ -160,7 +159,7 @@ describe('a small closed map opens without a read', () => {
 })
 
 describe('ten times as many open maps take as many steps', () => {
-  /** How often `act` looks at a copy, a write queue or the traits of a state beside that many maps. */
+  /** How often `act` looks at a copy, a write queue or the name of a state beside that many maps. */
   async function stepsBeside(count, act) {
     const { sim, join } = servers({ servers: 1 })
     const group = await join('a')
@@ -172,7 +171,7 @@ describe('ten times as many open maps take as many steps', () => {
       vi.spyOn(Copy.prototype, 'size', 'get'),
       vi.spyOn(OpenState.prototype, 'isUsed', 'get'),
       vi.spyOn(WriteQueue.prototype, 'hasUnsent', 'get'),
-      vi.spyOn(builtIn, 'traitsOf'),
+      vi.spyOn(String.prototype, 'startsWith'),
     ]
     await sim.until(act(group))
     const steps = spies.map(spy => spy.mock.calls.length)

@@ -4,18 +4,21 @@ import { ReplicatedMap } from 'tutti/map'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { NoticeStream } from '../../../src/services/replica/directory/notice-stream.js'
 import { ReportBase } from '../../../src/services/replica/directory/report-base.js'
+import { loadRelease } from '../../../src/sim/release.js'
+import { buildRelease, hasRelease } from '../../compat/release.js'
 import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 import { LOGS, servers } from './shop.js'
 
 allowWarnings(...FAULT_WARNINGS)
 afterEach(() => vi.restoreAllMocks())
 
-const VISITOR: JoinOptions = { voter: false, receive: false, log: undefined }
+const VISITOR: JoinOptions = { voter: false, receive: false, witness: false, log: undefined }
 const FORMS: [string, JoinOptions][] = [
   ['by default', { servers: undefined }],
   ['with servers', {}],
   ['with logs', LOGS],
   ['with commits by a majority', { ...LOGS, confirm: 'majority' }],
+  ['with dedicated servers', { ...LOGS, witness: true }],
 ]
 const range = (length: number): number[] => Array.from({ length }, (_, i) => i)
 
@@ -99,6 +102,9 @@ test('a visitor gets the retained values of a channel that it receives, without 
   const { sim, groups, join } = await tenants(2)
   const publisher = new TopicBus(groups.a, 'news')
   await sim.until(publisher.publish('price', 1, { retain: true }))
+  // The reports of this view have the new size, so the next ones have no news of the state.
+  await sim.until(groups.c.leave())
+  await sim.run(500)
   const visitor = await join('cron', VISITOR)
   await sim.run(500)
   const channel = visitor.channel('news', { receive: true })
@@ -131,6 +137,17 @@ test('the reports are repeated in full if one member has another base', async ()
   await sim.until(maps[0].set('tea', 3))
   await sim.run(500)
   expect(reports()).toEqual([...times(3, 'full'), ...times(3, 'short'), 'visitor'])
+})
+
+test.runIf(hasRelease())('the reports are full beside a member of the previous release', { tags: 'slow' }, async () => {
+  const { sim, groups, join } = await tenants(2)
+  const { openGroup } = await loadRelease(buildRelease())
+  const older = await join('older', { voter: false }, openGroup)
+  await sim.run(500)
+  const reports = watchReports()
+  await join('cron', VISITOR)
+  expect(await sim.until(older.states())).toEqual(await sim.until(groups.a.states()))
+  expect(reports()).toEqual(times(4, 'full'))
 })
 
 test('a short report is restored to the full one', () => {
