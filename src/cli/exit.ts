@@ -1,4 +1,4 @@
-import { TuttiError } from 'tutti'
+import { TuttiError } from '../base/errors.js'
 import { printable } from './terminal.js'
 
 /** Exit codes: 0 done, 1 failed, 2 wrong usage. */

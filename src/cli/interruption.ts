@@ -1,4 +1,4 @@
-import { TuttiError } from 'tutti'
+import { TuttiError } from '../base/errors.js'
 import { report } from './exit.js'
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const

@@ -1,5 +1,6 @@
 import { closeSync, openSync, readSync } from 'node:fs'
-import { type Secret, TuttiError } from 'tutti'
+import type { Secret } from 'tutti'
+import { TuttiError } from '../base/errors.js'
 
 /**
  * More than `join` accepts, so that it refuses a longer file. A limit is needed because the file may be an endless

@@ -40,11 +40,10 @@ describe('usage', () => {
   })
 
   it('tutti --version prints the version', async () => {
-    expect(await runHere('--version')).toEqual({
-      code: 0,
-      stdout: expect.stringMatching(/^\d+\.\d+\.\d+\n$/),
-      stderr: '',
-    })
+    const parsed = await runHere('--version')
+    expect(parsed).toEqual({ code: 0, stdout: expect.stringMatching(/^\d+\.\d+\.\d+\n$/), stderr: '' })
+    // The program answers these flags before it loads the parser.
+    for (const flag of ['--version', '-V']) expect(await runTutti([flag])).toEqual(parsed)
   })
 
   const wrong: [args: string, message: RegExp][] = [
