@@ -12,10 +12,12 @@ interface ExactInteger {
 const MARK = randomUUID()
 /** Digits that are no fraction, and may be 2^53 or more. A reviver is too slow for every float and timestamp. */
 const LARGE_DIGITS = /(?<![\d.])(?:9\d{15}|\d{17})/
+/** V8 skips through a text for such a spelled-out pattern, but tries LARGE_DIGITS at each character. */
+const EIGHT_DIGITS = /\d\d\d\d\d\d\d\d/
 const LONG_INTEGER = /^-?\d{16,}$/
 
 /** A quick test: if it is false, `JSON.parse` and `parseJson` return the same. */
-export const mayHaveLargeInteger = (json: string): boolean => LARGE_DIGITS.test(json)
+export const mayHaveLargeInteger = (json: string): boolean => EIGHT_DIGITS.test(json) && LARGE_DIGITS.test(json)
 
 /** Whether the digits of a large integer are known to stand for a number. */
 export type IsNumber = (digits: string) => boolean

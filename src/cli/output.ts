@@ -2,8 +2,9 @@
 // then ends with code 1, unless it has said what to do instead.
 import { once } from 'node:events'
 import { fstatSync, writeFileSync } from 'node:fs'
-import { NOTHING } from '../base/async.js'
+import { abortable, NOTHING } from '../base/async.js'
 import { report } from './exit.js'
+import { LineBatch } from './line-batch.js'
 
 type Handler = (error: NodeJS.ErrnoException) => void
 
@@ -25,9 +26,24 @@ export function onOutputError(handle: Handler): void {
   handler = handle
 }
 
-/** Resolves when the reader has room for more. */
-export async function writeLine(line: string): Promise<void> {
-  if (!process.stdout.write(`${line}\n`)) await once(process.stdout, 'drain')
+const batch = new LineBatch(text => process.stdout.write(text))
+
+/** Resolves when the reader has room for more. Call `flushLines` after the last line. */
+export function writeLine(line: string, signal?: AbortSignal): Promise<unknown> | undefined {
+  batch.add(`${line}\n`)
+  return awaitRoom(signal)
+}
+
+/** Writes the lines of this turn at once, so that they precede an error message or an exit. Rejects if that fails. */
+export async function flushLines(signal?: AbortSignal): Promise<void> {
+  if (batch.isEmpty) return
+  batch.flush()
+  await awaitRoom(signal)
+}
+
+function awaitRoom(signal: AbortSignal | undefined): Promise<unknown> | undefined {
+  const { stdout } = process
+  return stdout.writableNeedDrain || stdout.errored ? abortable(once(stdout, 'drain'), signal) : undefined
 }
 
 function writeWhole(chunk: Buffer, _encoding: BufferEncoding, done: (error?: Error) => void): void {

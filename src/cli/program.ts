@@ -3,6 +3,7 @@ import { withoutPasswords } from '../base/input/text.js'
 import { version } from '../base/version.js'
 import { addArgumentRules } from './arguments.js'
 import { report, WRONG_USAGE } from './exit.js'
+import { flushLines } from './output.js'
 
 /**
  * The commands, under their headings in the help. Each is loaded only when it is used, because loading all of them
@@ -56,7 +57,7 @@ export async function run(args: readonly string[]): Promise<void> {
     // An option after the name of a demo belongs to that demo, even if plain `demo` has one of the same name.
     if (args[0] === 'demo' && !args[1]?.startsWith('-'))
       for (const command of [program, ...program.commands]) command.enablePositionalOptions()
-    await program.parseAsync(args, { from: 'user' })
+    await program.parseAsync(args, { from: 'user' }).finally(flushLines)
   } catch (error) {
     if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? 0 : WRONG_USAGE
     else process.exitCode = report(error)

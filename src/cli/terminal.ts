@@ -16,10 +16,14 @@ export function styler(stream: { readonly isTTY?: boolean }): (style: Style, tex
   return isColoured ? (style, text) => `\x1b[${CODES[style]}m${text}\x1b[0m` : (_style, text) => text
 }
 
-/** Removes control characters from a text of another member, because they could manipulate the terminal. */
-export function printable(text: string): string {
-  return text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, character => (character === '\t' ? ' ' : ''))
-}
+const CONTROLS = /[\p{Cc}\p{Bidi_Control}]/gu
+
+/** Replaces the characters that could manipulate a terminal. Few texts have any, and a search is faster. */
+export const replaceControls = (text: string, replace: (character: string) => string): string =>
+  text.search(CONTROLS) < 0 ? text : text.replace(CONTROLS, replace)
+
+/** Removes control characters from a text of another member. */
+export const printable = (text: string): string => replaceControls(text, character => (character === '\t' ? ' ' : ''))
 
 export function print(lines: readonly string[], stream: NodeJS.WritableStream = process.stdout): void {
   stream.write(`${lines.join('\n')}\n`)

@@ -1,6 +1,6 @@
 import { inspect, types } from 'node:util'
 import { copyAsJson, type Replacer, stringifyJson } from './json.js'
-import { printable } from './terminal.js'
+import { printable, replaceControls } from './terminal.js'
 
 const WHOLE = {
   depth: null,
@@ -22,13 +22,29 @@ const replaceMissingTypes: Replacer = (part, converted) => {
   return part instanceof Map || part instanceof Set || types.isTypedArray(part) ? [...part] : converted
 }
 
+/** A deeper value gets the replacer, so that a cycle ends with the error of `JSON.stringify`. */
+const DEPTH_MAX = 32
+
+/** Whether a value needs no replacer. A replacer makes `JSON.stringify` several times slower. */
+function isJson(value: unknown, depth = 0): boolean {
+  if (typeof value !== 'object') return typeof value !== 'bigint' && typeof value !== 'function'
+  if (value === null) return true
+  if (depth === DEPTH_MAX) return false
+  if (Array.isArray(value)) {
+    for (let i = 0; i < value.length; i++) if (!isJson(value[i], depth + 1)) return false
+    return true
+  }
+  if (Object.getPrototypeOf(value) !== Object.prototype) return false
+  for (const key in value) if (!isJson((value as Record<string, unknown>)[key], depth + 1)) return false
+  return true
+}
+
 /** Formats any value as JSON. Characters that control a terminal are escaped. */
 export const toJson = (value: unknown): string =>
-  stringifyJson(value, replaceMissingTypes).replace(
-    /[\p{Cc}\p{Bidi_Control}]/gu,
+  replaceControls(
+    isJson(value) ? JSON.stringify(value) : stringifyJson(value, replaceMissingTypes),
     character => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   )
 
-/** Reduces a value to JSON, because other members may have sent types that JSON lacks. */
-export const plain = (value: unknown): unknown =>
-  value === undefined ? undefined : copyAsJson(value, replaceMissingTypes)
+/** Reduces a value to JSON, because other members may have sent types that JSON lacks. It may return the same value. */
+export const plain = (value: unknown): unknown => (isJson(value) ? value : copyAsJson(value, replaceMissingTypes))

@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { pack, unpack } from 'tutti'
 import { expect, test } from 'vitest'
 import { parseJson, stringifyJson } from '../../src/cli/json.js'
-import { toJson } from '../../src/cli/values.js'
+import { plain, toJson } from '../../src/cli/values.js'
 import { oldPack, oldUnpack } from '../services/values.js'
 
 test.each([
@@ -47,6 +47,17 @@ test('any integer next to any JSON survives being stored', async () => {
 test('a member of the first release can pass a 64-bit integer on', () => {
   const json = '[-9223372036854775807,18446744073709551615]'
   expect(toJson(unpack(oldPack(oldUnpack(pack(parseJson(json))))))).toBe(json)
+})
+
+test('a value is printed alike, whether or not it is beside a type that JSON lacks', () => {
+  const values = fc.anything({ withBigInt: true, withDate: true, withMap: true, withSet: true, withTypedArray: true })
+  return fc.assert(
+    fc.property(values, value => {
+      const beside = toJson([value, new Set()])
+      expect(toJson([value, []])).toBe(beside)
+      expect(JSON.stringify(plain([value, []]))).toBe(JSON.stringify(plain([value, new Set()])))
+    }),
+  )
 })
 
 test('a bigint remains a string', () => {

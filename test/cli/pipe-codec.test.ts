@@ -10,11 +10,12 @@ const member = (name: string, incarnation = '00000000000000aa') => ({
   endpoint: { address: '127.0.0.1', port: 1 },
 })
 
+const carrying = (data: Uint8Array) => ({ data, text: () => Buffer.from(data).toString() })
 const message = (index: number | undefined, safe: boolean | 'close') => ({
   order: index === undefined ? ('fifo' as const) : ('total' as const),
   index,
   safe,
-  data: Buffer.from('text'),
+  ...carrying(Buffer.from('text')),
 })
 
 describe('a command of tutti pipe', () => {
@@ -117,14 +118,14 @@ describe('an event of tutti pipe', () => {
     ['{"base64":"7aCA"}', bytes(0xed, 0xa0, 0x80)],
   ]
   it.each(data)('writes the data %s as JSON', (text, value) => {
-    expect(dataJson(value)).toBe(text)
+    expect(dataJson(carrying(value))).toBe(text)
     const { data } = parseCommand(`{"op":"send","data":${text}}`) as { data: string | Uint8Array }
     expect([...Buffer.from(data as Uint8Array)]).toEqual([...value])
   })
 
   it('writes only its own part of a larger buffer', () => {
-    expect(dataJson(new Uint8Array(Buffer.from('..text..').buffer, Buffer.from('').byteOffset, 0))).toBe('""')
-    expect(dataJson(Buffer.from('..\xff..', 'latin1').subarray(2, 3))).toBe('{"base64":"/w=="}')
+    expect(dataJson(carrying(Buffer.from('..\ufffd..').subarray(2, 5)))).toBe('"\ufffd"')
+    expect(dataJson(carrying(Buffer.from('..\xff..', 'latin1').subarray(2, 3)))).toBe('{"base64":"/w=="}')
   })
 
   it('has the fields of a message', () => {

@@ -7,7 +7,7 @@ import { PipeChild } from '../../src/cli/demo/pipe-child.js'
 import { parseTrace, type TraceLine } from '../../src/sim/trace.js'
 import { freePort } from '../ports.js'
 
-const MAIN = fileURLToPath(new URL('../../dist/src/cli/main.js', import.meta.url))
+export const MAIN = fileURLToPath(new URL('../../dist/src/cli/main.js', import.meta.url))
 
 /** A line of the pipe. */
 export type Line = ReturnType<typeof JSON.parse>

@@ -1,11 +1,13 @@
 // @module-tag slow
 
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { createInterface } from 'node:readline'
 import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { loopback } from '../compat/loopback.js'
-import { killAll, PipeProcess, runTutti } from './pipe-process.js'
+import { killAll, MAIN, PipeProcess, runTutti } from './pipe-process.js'
 
 afterEach(killAll)
 
@@ -46,6 +48,25 @@ test('tutti sub prints retained values and then messages, and keeps control char
   expect(stdout).toMatch(/^q\.old 1\nq\.\S+ \{"cents":"3"\}\n$/)
   const [line] = (await tutti('sub', ['q.old', '--count', '1', '--json'])).stdout.split('\n')
   expect(JSON.parse(line)).toMatchObject({ topic: 'q.old', data: 1, retained: true })
+})
+
+test('tutti sub holds back no line of a slow feed or of a burst, and ends cleanly at a signal', async () => {
+  const { bus, where } = await shop()
+  await bus.publish('n', 0, { retain: true })
+  const sub = spawn(process.execPath, [MAIN, 'sub', ...where, 'n'])
+  onTestFinished(() => void sub.kill('SIGKILL'))
+  const lines = createInterface({ input: sub.stdout })[Symbol.asyncIterator]()
+  expect((await lines.next()).value).toBe('n 0')
+  for (const length of [1, 1, 20_000]) {
+    const expected = Array.from({ length }, (_, i) => `n ${i}`)
+    const published = Promise.all(expected.map((_, i) => bus.publish('n', i)))
+    const printed: string[] = []
+    while (printed.length < length) printed.push((await lines.next()).value)
+    expect(printed).toEqual(expected)
+    await published
+  }
+  sub.kill('SIGTERM')
+  expect(await once(sub, 'close')).toEqual([0, null])
 })
 
 test('tutti request prints the reply, or fails with one line', async () => {

@@ -91,6 +91,7 @@ describe.runIf(existsSync('/dev/full'))('a command whose output is full fails', 
       expect(ended, args).toMatchObject({ code: 1, stderr: ONE_LINE })
     }
     expect(await shell(dir, `$TUTTI sub ${shop} x > /dev/full`)).toMatchObject({ code: 1 })
+    expect(await shell(dir, `$TUTTI sub ${shop} x --count 1 > /dev/full`)).toMatchObject({ code: 1 })
   })
 
   test('if a part of its last line has been written', async () => {

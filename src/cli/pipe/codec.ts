@@ -11,6 +11,7 @@ import { badCommand, commandError, dataJson, dataOf, stringOf } from './fields.j
 export interface SendCommand {
   readonly op: 'send'
   readonly data: Uint8Array | string
+  readonly bytes: number
   readonly id?: string
   readonly order?: Order
   readonly safe?: boolean
@@ -21,6 +22,7 @@ export interface TellCommand {
   readonly op: 'tell'
   readonly to: string
   readonly data: Uint8Array | string
+  readonly bytes: number
   readonly id?: string
 }
 
@@ -60,12 +62,8 @@ export type MessageCommand =
   Queued | SnapshotCommand | CheckpointCommand | { readonly op: 'leave' } | { readonly op: 'reform' } | Refusal
 
 /** A command that waits for the group. */
-export type Queued = SendCommand | TellCommand | ExtensionCommand | { readonly op: 'stats'; readonly id?: undefined }
-
-export function sizeOf(command: Queued): number {
-  if (command.op === 'extension') return command.bytes
-  return command.op === 'stats' ? 0 : Buffer.byteLength(command.data)
-}
+export type Queued =
+  SendCommand | TellCommand | ExtensionCommand | { readonly op: 'stats'; readonly bytes: 0; readonly id?: undefined }
 
 const ORDERS = ['fifo', 'causal', 'total']
 
@@ -84,12 +82,13 @@ export function parseCommand(line: string, isNumber?: IsNumber): MessageCommand 
 
 function commandOf(fields: Fields, id: string | undefined, line: string, isNumber?: IsNumber): MessageCommand {
   const op = checkOp(fields)
-  if (op === 'stats' || op === 'leave' || op === 'reform') return { op }
+  if (op === 'stats') return { op, bytes: 0 }
+  if (op === 'leave' || op === 'reform') return { op }
   if (op === 'snapshot') return { op, data: dataOf(fields), request: requestOf(fields), after: afterOf(fields) }
   if (op === 'checkpoint') return { op, id, data: dataOf(fields), after: afterOf(fields) }
   if (fields.id !== id) throw badCommand('`id` must be a string')
   if (op === 'send') return parseSend(fields, id)
-  if (op === 'tell') return { op, id, data: dataOf(fields), to: stringOf(fields, 'to', 'the name of a member') }
+  if (op === 'tell') return parseTell(fields, id)
   return { op: 'extension', name: op, fields: withExactIntegers(fields, line, isNumber), bytes: line.length, id }
 }
 
@@ -110,7 +109,12 @@ function parseSend(fields: Fields, id: string | undefined): SendCommand {
     throw badCommand('`order` must be "fifo", "causal" or "total"')
   if (safe !== undefined && typeof safe !== 'boolean') throw badCommand('`safe` must be true or false')
   if (durable !== undefined && typeof durable !== 'boolean') throw badCommand('`durable` must be true or false')
-  return { op: 'send', data, id, order: order as Order | undefined, safe, durable }
+  return { op: 'send', data, bytes: Buffer.byteLength(data), id, order: order as Order | undefined, safe, durable }
+}
+
+function parseTell(fields: Fields, id: string | undefined): TellCommand {
+  const data = dataOf(fields)
+  return { op: 'tell', data, bytes: Buffer.byteLength(data), id, to: stringOf(fields, 'to', 'the name of a member') }
 }
 
 export function eventLine(event: string, n: number, t: number, fields: object): string {
@@ -129,26 +133,16 @@ export function senderFields(from: Member, view: number): string {
 }
 
 /** A `message` event. It is built as text and not by JSON.stringify, because most lines are messages. */
-export function messageLine(
-  n: number,
-  t: number,
-  sender: string,
-  {
-    order,
-    index,
-    safe,
-    data,
-    replay,
-  }: Pick<Message, 'order' | 'index' | 'safe' | 'data'> & { readonly replay?: boolean },
-): string {
+export function messageLine(n: number, t: number, sender: string, message: Message): string {
+  const { order, index, safe, replay } = message
   const place = index === undefined ? '' : `,"index":${index}`
   const safety = safe === false ? '' : safe === true ? ',"safe":true' : ',"safe":"close"'
-  return `{"event":"message","n":${n},"t":${t},${sender},"order":"${order}"${place}${safety}${replay ? ',"replay":true' : ''},"data":${dataJson(data)}}\n`
+  return `{"event":"message","n":${n},"t":${t},${sender},"order":"${order}"${place}${safety}${replay ? ',"replay":true' : ''},"data":${dataJson(message)}}\n`
 }
 
 /** A `told` event: a message to this member alone. */
-export function toldLine(n: number, t: number, sender: string, data: Uint8Array): string {
-  return `{"event":"told","n":${n},"t":${t},${sender},"data":${dataJson(data)}}\n`
+export function toldLine(n: number, t: number, sender: string, message: Message): string {
+  return `{"event":"told","n":${n},"t":${t},${sender},"data":${dataJson(message)}}\n`
 }
 
 /** @param reset  true if this member came from another lineage, so that its earlier messages may not be the group's */

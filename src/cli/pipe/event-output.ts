@@ -2,12 +2,11 @@ import { once } from 'node:events'
 import type { Writable } from 'node:stream'
 import type { Member, Message, TuttiError } from 'tutti'
 import { mayHaveLargeInteger } from '../json.js'
+import { LineBatch } from '../line-batch.js'
 import { eventLine, messageLine, senderFields, toldLine } from './codec.js'
 import { IndexMap } from './index-map.js'
 import { PrintedNumbers } from './printed-numbers.js'
 
-/** The lines of one turn of the event loop are written together, up to this many characters. */
-const BATCH_CHARS_MAX = 65_536
 /** How often `flushed` checks whether the reader still reads. */
 const CHECK_MS = 100
 
@@ -21,15 +20,13 @@ export class EventOutput {
   messageN = 0
   readonly indexes = new IndexMap()
   readonly numbers = new PrintedNumbers()
-  #batch = ''
+  readonly #batch = new LineBatch(text => this.#write(text))
   #batchAtMs = 0
-  #isScheduled = false
   #error: Error | null = null
   /** When the reader last read a batch, or had nothing left to read. */
   #readAtMs = 0
   #senders = new Map<Member, string>()
   #sendersView = 0
-  readonly #flush = () => this.#write()
   readonly #onRead = (error?: Error | null): void => {
     this.#error ??= error ?? null
     this.#readAtMs = performance.now()
@@ -54,7 +51,7 @@ export class EventOutput {
   event(event: string, fields: object = {}): void {
     const line = eventLine(event, ++this.#n, this.#time(), fields)
     if (mayHaveLargeInteger(line)) this.numbers.note(fields)
-    this.#add(line)
+    this.#batch.add(line)
   }
 
   /** Writes an `error` event, with the id of the command that has failed. */
@@ -79,7 +76,7 @@ export class EventOutput {
     this.messageN = n
     if (message.index !== undefined) this.indexes.add(n, message.index)
     const t = this.#time()
-    this.#add(type === 'told' ? toldLine(n, t, sender, message.data) : messageLine(n, t, sender, message))
+    this.#batch.add(type === 'told' ? toldLine(n, t, sender, message) : messageLine(n, t, sender, message))
   }
 
   /** The error after which nothing can be written any more. */
@@ -107,7 +104,7 @@ export class EventOutput {
    * nothing for `standstillMs`, counted from its last read, or has not read everything within `limitMs`.
    */
   flushed(standstillMs: number, limitMs = Number.POSITIVE_INFINITY): Promise<boolean> {
-    this.#write()
+    this.#batch.flush()
     return new Promise(resolve => {
       const startMs = performance.now()
       const watch = setInterval(() => {
@@ -130,26 +127,13 @@ export class EventOutput {
 
   /** Milliseconds since this process started. The clock is read once for each batch, not for each line. */
   #time(): number {
-    if (this.#batch === '') this.#batchAtMs = Math.round(performance.now() * 1000) / 1000
+    if (this.#batch.isEmpty) this.#batchAtMs = Math.round(performance.now() * 1000) / 1000
     return this.#batchAtMs
   }
 
-  #add(line: string): void {
-    this.#batch += line
-    if (this.#batch.length >= BATCH_CHARS_MAX) this.#write()
-    else if (!this.#isScheduled) {
-      this.#isScheduled = true
-      setImmediate(this.#flush)
-    }
-  }
-
-  #write(): void {
-    this.#isScheduled = false
-    if (this.#batch === '') return
-    const batch = this.#batch
-    this.#batch = ''
+  #write(text: string): void {
     if (this.#error !== null) return
     if (this.#stream.writableLength === 0) this.#onRead()
-    this.#stream.write(batch, this.#onRead)
+    this.#stream.write(text, this.#onRead)
   }
 }

@@ -1,6 +1,6 @@
 import { TuttiError } from 'tutti'
 import type { ExtensionCommand } from './codec.js'
-import type { Pipe, PipeCommands } from './extension.js'
+import type { Fields, Pipe, PipeCommands, PipeOperation } from './extension.js'
 import { commandError } from './fields.js'
 
 /** Bounds on the running operations. */
@@ -15,6 +15,8 @@ export type OpenExtensions = (pipe: Omit<Pipe, 'group'>) => readonly PipeCommand
 export class ExtensionHost {
   readonly #pipe: Omit<Pipe, 'group'>
   readonly #commands: readonly PipeCommands[]
+  readonly #operations: ReadonlyMap<string, PipeOperation>
+  readonly #responses: ReadonlyMap<string, (fields: Fields) => void>
   readonly #onFailure: OnFailure
   readonly #running = new Set<ExtensionCommand>()
   #runningBytes = 0
@@ -24,6 +26,8 @@ export class ExtensionHost {
     this.#onFailure = onFailure
     this.#pipe = pipe
     this.#commands = open(pipe)
+    this.#operations = new Map(this.#commands.flatMap(({ operations = {} }) => Object.entries(operations)))
+    this.#responses = new Map(this.#commands.flatMap(({ responses = {} }) => Object.entries(responses)))
   }
 
   /** The operations that have no result yet. */
@@ -42,7 +46,7 @@ export class ExtensionHost {
 
   /** Returns false if the command is not a response. */
   respond({ name, fields, id }: ExtensionCommand): boolean {
-    const respond = this.#commands.find(({ responses }) => responses?.[name])?.responses?.[name]
+    const respond = this.#responses.get(name)
     try {
       respond?.(fields)
     } catch (error) {
@@ -62,7 +66,7 @@ export class ExtensionHost {
     this.#running.add(command)
     this.#runningBytes += bytes
     try {
-      const operation = this.#commands.find(({ operations }) => operations?.[name])?.operations?.[name]
+      const operation = this.#operations.get(name)
       if (operation === undefined)
         throw new Error(
           `"${name}" needs an option on the command line, such as --map or --transactions: see \`tutti pipe --help\``,

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { TuttiError } from 'tutti'
+import { type Message, TuttiError } from 'tutti'
 import { unknownKeyOf, unknownName } from '../../base/unknown-options.js'
 import type { Fields } from './extension.js'
 
@@ -36,7 +36,7 @@ const BINARY_FIELDS: ReadonlySet<string> = new Set(['base64'])
 
 function parseData(data: unknown): Uint8Array | string | undefined {
   // Half a surrogate pair has no UTF-8 form, so encoding it would silently change the message.
-  if (typeof data === 'string') return /\p{Surrogate}/u.test(data) ? undefined : data
+  if (typeof data === 'string') return data.isWellFormed() ? data : undefined
   const base64 = typeof data === 'object' && data !== null && (data as Fields).base64
   if (typeof base64 !== 'string') return undefined
   rejectUnknownFields('`data`', data as Fields, BINARY_FIELDS)
@@ -48,9 +48,13 @@ function parseData(data: unknown): Uint8Array | string | undefined {
 
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true })
 
-/** The JSON form of a message's data: a string if it is valid UTF-8, else an object with `base64`. */
-export const dataJson = (data: Uint8Array): string => JSON.stringify(dataField(data))
+export function dataJson(message: Pick<Message, 'data' | 'text'>): string {
+  // `text` needs no Buffer. It has a replacement character wherever the data is not UTF-8.
+  const text = message.text()
+  return JSON.stringify(text.includes('\ufffd') ? dataField(message.data) : text)
+}
 
+/** The JSON form of a message's data: a string if it is valid UTF-8, else an object with `base64`. */
 export function dataField(data: Uint8Array): string | { readonly base64: string } {
   if (isUtf8(data)) return utf8.decode(data)
   return { base64: Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString('base64') }

@@ -79,11 +79,21 @@ export const mapExtension: PipeExtension<MapFlags> = {
         return followed
       })
       .catch(({ code, message }) => pipe.leaving.aborted || pipe.event('error', { code, message }))
+    let opened: ReplicatedMap<unknown> | undefined
+    let waiting = 0
     const operation = (run: Operation) =>
-      withTimeout(async (fields, signal) => ({
-        event: 'result',
-        ...(await run(await abortable(opening, signal), fields, signal)),
-      }))
+      withTimeout(async (fields, signal) => {
+        // A command must not overtake those that still wait for the map.
+        if (opened === undefined || waiting > 0) {
+          waiting++
+          try {
+            opened = await abortable(opening, signal)
+          } finally {
+            waiting--
+          }
+        }
+        return { event: 'result', ...(await run(opened, fields, signal)) }
+      })
     const operations = Object.fromEntries(Object.entries(OPERATIONS).map(([op, run]) => [op, operation(run)]))
     return { operations, flushed: () => followed }
   },

@@ -20,7 +20,6 @@ import {
   parseCommand,
   type Queued,
   type SendCommand,
-  sizeOf,
   type TellCommand,
   viewFields,
 } from './codec.js'
@@ -187,7 +186,7 @@ export class PipeSession {
       const { done, value: event } = await next
       this.#deferred.isUpToDate = false
       if (done) break
-      await this.#state?.answered()
+      if (this.#state !== undefined) await this.#state.answered()
       this.#write(event)
       this.#deferred.writeDue()
       if (this.#output.isFull) await this.#output.drained()
@@ -272,7 +271,7 @@ export class PipeSession {
       const message = 'this member is leaving the group and accepts no more commands'
       return this.#fail({ code: 'ERR_TUTTI_LEFT', message }, command.id)
     }
-    const bytes = sizeOf(command)
+    const { bytes } = command
     if (!this.hasBegun && !this.#mayPause && this.#holdsTooMuch(bytes)) {
       const bounds = `${HELD_COMMANDS_MAX} commands or ${HELD_BYTES_MAX} bytes`
       const message = `more than ${bounds} before the first view: wait for the \`view\` event before sending more`
@@ -289,7 +288,7 @@ export class PipeSession {
       if (this.#outstanding.size >= OUTSTANDING_MAX || this.#outstandingBytes >= OUTSTANDING_BYTES_MAX) return
       if (this.#queue[this.#queueAt].op === 'extension' && this.#extensions!.isFull && this.#mayPause) return
       const command = this.#queue[this.#queueAt++]
-      this.#queueBytes -= sizeOf(command)
+      this.#queueBytes -= command.bytes
       if (command.op === 'stats') this.#output.event('stats', this.#group.stats())
       else if (command.op === 'extension')
         this.#extensions!.run(command, this.#cancellation.signal).then(() => {
@@ -308,7 +307,7 @@ export class PipeSession {
 
   #transmit(command: Transmission): void {
     this.#outstanding.add(command)
-    this.#outstandingBytes += sizeOf(command)
+    this.#outstandingBytes += command.bytes
     const { data } = command
     const { signal } = this.#cancellation
     const sending =
@@ -349,7 +348,7 @@ export class PipeSession {
   #settle(command: Transmission): void {
     this.results++
     this.#outstanding.delete(command)
-    this.#outstandingBytes -= sizeOf(command)
+    this.#outstandingBytes -= command.bytes
     this.#pump()
   }
 
