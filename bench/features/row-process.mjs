@@ -28,6 +28,6 @@ async function figuresAt(size) {
 }
 
 process.on('disconnect', () => process.exit())
-for (const startMs = performance.now(); performance.now() - startMs < warmUpMs; ) await figuresAt(row.sizes[0])
+for (const startMs = performance.now(); performance.now() - startMs < warmUpMs;) await figuresAt(row.sizes[0])
 process.on('message', async size => process.send(await figuresAt(size)))
 process.send('ready')

@@ -11,7 +11,6 @@ import { headLine, rowLines } from './table.mjs'
 
 const THIS_BUILD = fileURLToPath(new URL('../..', import.meta.url))
 const ROW_PROCESS = new URL('./row-process.mjs', import.meta.url)
-/** Without it, the first size would pay for the compiler, and that would hide any growth. */
 const WARM_UP_MS = 1_000
 
 program
@@ -49,9 +48,10 @@ async function measure({ name, sizes, needsWarmUp = true }) {
   try {
     await Promise.all(sides.map(({ child }) => child.next()))
     const cells = []
-    for (const size of smoke ? sizes.slice(0, 1) : sizes) {
+    // The compiler is still at work in the first measurement. At the smallest size, that would hide any growth.
+    for (const size of smoke ? [sizes[0]] : sizes.toReversed()) {
       const [ours, theirs] = await inRounds(sides, { repetitions: rounds }, ({ child }) => child.ask(size))
-      cells.push({ size, ours, theirs })
+      cells.unshift({ size, ours, theirs })
     }
     return cells
   } finally {

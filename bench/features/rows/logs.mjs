@@ -3,7 +3,7 @@ import { costOf, ownMicros, spentOn, times } from '../cost.mjs'
 import { fillMegabytes, orderOf } from '../data.mjs'
 
 const MEGABYTES = { of: 'MB', sizes: [4, 45] }
-const MESSAGES = { of: 'logged messages', sizes: [4_000, 70_000] }
+const MESSAGES = { of: 'logged messages', sizes: [14_000, 80_000] }
 const ORDER = orderOf(250)
 /** Like a backup, the copy is made by a new process, and its bytes pass through that process. */
 const COPY = `const [, dir, copy] = process.argv

@@ -56,7 +56,7 @@ export const MESSAGES = [
     of: 'members',
     sizes: [4, 7],
     async measure(bed, count) {
-      const pairs = range(count).map(() => generateKeyPairSync('ed25519'))
+      const pairs = range(count).map(() => generateKeyPairSync('ec', { namedCurve: 'P-256' }))
       const members = Object.fromEntries(pairs.map(({ publicKey }, i) => [`s${i}`, publicKey]))
       const groups = await Promise.all(
         pairs.map(({ privateKey: key }, i) => bed.member(`s${i}`, { byzantine: { key, members }, receive: false })),

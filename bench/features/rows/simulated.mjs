@@ -1,4 +1,5 @@
 // Rows that need a network of their own, or whose figure is a wait or traffic. Simulated time and bytes are exact.
+import assert from 'node:assert/strict'
 import { TopicBus } from 'tutti/bus'
 import { lock } from 'tutti/lock'
 import { costOf, range, times } from '../cost.mjs'
@@ -7,10 +8,12 @@ import { openMaps } from '../data.mjs'
 /** By then, the leases and reports of the start are over. */
 const SETTLE_MS = 6_000
 const BURST = 100
+/** In a simulation, any name leads to the hosts that `sim.dns` lists. */
+const PEERS = { peers: ['servers.example'] }
 
-const startServers = (sim, servers) =>
-  Promise.all(range(servers).map(i => sim.join('shop', { name: `s${i}`, servers, waiting() {} })))
-const startClient = (sim, name) => sim.join('shop', { name, voter: false, receive: false })
+const startServers = (sim, servers, options) =>
+  Promise.all(range(servers).map(i => sim.join('shop', { name: `s${i}`, servers, waiting() {}, ...options })))
+const startClient = (sim, name, options) => sim.join('shop', { name, voter: false, receive: false, ...options })
 
 /** The simulated time that the first call of a new client takes. */
 const firstCall = (name, call) => ({
@@ -32,13 +35,16 @@ const firstCall = (name, call) => ({
 /** The CPU time includes that of the servers and the simulator. */
 async function costOfRequest(bed, count, isRelayed) {
   const sim = await bed.simulation({ peers: true })
-  await startServers(sim, 3)
+  for (const i of range(3)) sim.dns.list(`s${i}`)
+  await startServers(sim, 3, PEERS)
   const names = range(count).map(i => `c${i}`)
   if (isRelayed) for (const from of names) for (const to of names) if (from !== to) sim.cut(from, to)
-  const clients = await Promise.all(names.map(name => startClient(sim, name)))
+  const clients = await Promise.all(names.map(name => startClient(sim, name, PEERS)))
   const [caller, worker] = clients.map(client => new TopicBus(client))
   worker.respond('price', () => 30)
   await sim.run(SETTLE_MS)
+  await sim.until(caller.request('price'))
+  assert.equal(clients[0].stats().relayed.includes('c1'), isRelayed)
   return (await costOf(() => sim.until(times(BURST, () => caller.request('price'), BURST)))) / BURST
 }
 
