@@ -1,16 +1,16 @@
 // The CPU time of operations, in microseconds. A clock is a function that returns the CPU time so far.
 import { median } from '../../build/bench/harness/figures.js'
 
-const ROUND_MICROS_MIN = 40_000
+const ROUND_MICROS_MIN = 50_000
 const ROUNDS = 5
 /** Slow operations get fewer rounds. */
 const TOTAL_MICROS_MAX = 800_000
 
-/** Of all threads of this process. */
-export function ownMicros() {
-  const { user, system } = process.cpuUsage()
-  return user + system
-}
+const sum = ({ user, system }) => user + system
+/** The default clock. It leaves out the compiler's threads, which take longer than a short measurement. */
+export const threadMicros = () => sum(process.threadCpuUsage())
+/** For work with files, which other threads do. */
+export const processMicros = () => sum(process.cpuUsage())
 
 export const range = length => Array.from({ length }, (_, i) => i)
 
@@ -25,7 +25,7 @@ export async function times(count, operate, inFlight = 500) {
 }
 
 /** For work that can be done only once. */
-export async function spentOn(work, clock = ownMicros) {
+export async function spentOn(work, clock = threadMicros) {
   const before = await clock()
   await work()
   return (await clock()) - before

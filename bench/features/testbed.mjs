@@ -5,7 +5,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { BrokerProcess, LOOPBACK, whyNoBroker } from '../../build/bench/feed/brokers.js'
 import { freeGroup } from '../../build/bench/harness/ports.js'
 import { Workspace } from '../harness/workspace.mjs'
-import { ownMicros, range } from './cost.mjs'
+import { range, threadMicros } from './cost.mjs'
 import { NodeProgram } from './node-program.mjs'
 
 const MAIN = fileURLToPath(new URL('cli/main.js', import.meta.resolve('tutti')))
@@ -73,7 +73,7 @@ export class Testbed extends Workspace {
       this.onStop(() => client.disconnect())
       return client
     }
-    return measure(connect, () => ownMicros() + server.cpuMicros)
+    return measure(connect, () => threadMicros() + server.cpuMicros)
   }
 
   async simulation(options) {

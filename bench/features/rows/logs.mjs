@@ -1,9 +1,10 @@
 import { ReplicatedMap } from 'tutti/map'
-import { costOf, ownMicros, spentOn, times } from '../cost.mjs'
+import { costOf, processMicros, spentOn, times } from '../cost.mjs'
 import { fillMegabytes, orderOf } from '../data.mjs'
 
 const MEGABYTES = { of: 'MB', sizes: [4, 45] }
 const MESSAGES = { of: 'logged messages', sizes: [14_000, 80_000] }
+const ALL_THREADS = { clock: processMicros }
 const ORDER = orderOf(250)
 /** Like a backup, the copy is made by a new process, and its bytes pass through that process. */
 const COPY = `const [, dir, copy] = process.argv
@@ -41,15 +42,15 @@ const besideCopy = (name, measure) => ({
 
 export const LOGS = [
   withHistory('log: durable publish', bus =>
-    costOf(() => bus.publish('orders.new', ORDER, { durable: true }), { inFlight: 200 }),
+    costOf(() => bus.publish('orders.new', ORDER, { durable: true }), { inFlight: 200, ...ALL_THREADS }),
   ),
   withHistory(
     'log: subscribe from start, for each message',
-    async (bus, count) => (await costOf(() => read(bus, 'start', count))) / count,
+    async (bus, count) => (await costOf(() => read(bus, 'start', count), ALL_THREADS)) / count,
   ),
   withHistory('log: subscribe from a cursor', async (bus, count) => {
     const cursor = await read(bus, 'start', count / 2)
-    return costOf(() => read(bus, cursor, 1))
+    return costOf(() => read(bus, cursor, 1), ALL_THREADS)
   }),
   {
     name: 'log: reopen a map of one entry',
@@ -64,15 +65,15 @@ export const LOGS = [
       }
       await visit()
       await fillMegabytes(await ReplicatedMap.open(group, 'main'), megabytes)
-      return costOf(visit)
+      return costOf(visit, ALL_THREADS)
     },
   },
   besideCopy('log: restart and open a map', async (bed, group) => {
     await group.leave()
-    return spentOn(() => bed.maps(1, { hasLog: true }))
+    return spentOn(() => bed.maps(1, { hasLog: true }), processMicros)
   }),
   besideCopy('log: backup of a running group', async bed => {
-    const serverMicros = ownMicros()
-    return (await bed.joining('backup', `${bed.dir}/backup`).ended()) + ownMicros() - serverMicros
+    const serverMicros = processMicros()
+    return (await bed.joining('backup', `${bed.dir}/backup`).ended()) + processMicros() - serverMicros
   }),
 ]
