@@ -11,11 +11,11 @@ registerHooks({
     next(specifier, /^tutti(\/|$)/.test(specifier) ? { ...context, parentURL } : context),
 })
 const { ROWS } = await import('./rows/index.mjs')
-const { Testbed } = await import('./testbed.mjs')
+const { FeatureTestbed } = await import('./testbed.mjs')
 const row = ROWS.find(each => each.name === name)
 
 async function figuresAt(size) {
-  const bed = new Testbed()
+  const bed = new FeatureTestbed()
   try {
     const figures = await row.measure(bed, size)
     return typeof figures === 'number' ? { value: figures } : figures

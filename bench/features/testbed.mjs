@@ -13,7 +13,7 @@ const MAIN = fileURLToPath(new URL('cli/main.js', import.meta.resolve('tutti')))
 const FAILURE_TIMEOUT_MS = 60_000
 
 /** One group on loopback, with the programs and peers of one measurement. The members share this process. */
-export class Testbed extends Workspace {
+export class FeatureTestbed extends Workspace {
   #place = freeGroup()
 
   onStop(stop) {

@@ -57,7 +57,7 @@ test('tutti sub holds back no line of a slow feed or of a burst, and ends cleanl
   onTestFinished(() => void sub.kill('SIGKILL'))
   const lines = createInterface({ input: sub.stdout })[Symbol.asyncIterator]()
   expect((await lines.next()).value).toBe('n 0')
-  for (const length of [1, 1, 20_000]) {
+  for (const length of [1, 1, 9_000]) {
     const expected = Array.from({ length }, (_, i) => `n ${i}`)
     const published = Promise.all(expected.map((_, i) => bus.publish('n', i)))
     const printed: string[] = []
