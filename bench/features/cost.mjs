@@ -49,7 +49,7 @@ export async function costOf(operate, { inFlight = 1, clock } = {}) {
 }
 
 /** Counts events, such as deliveries, for a caller that waits for them. */
-export class Counter {
+export class EventCount {
   count = 0
   #wait
 

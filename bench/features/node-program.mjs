@@ -2,14 +2,14 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import { Counter } from './cost.mjs'
+import { EventCount } from './cost.mjs'
 
 const REPORTER = fileURLToPath(new URL('./report-cpu.cjs', import.meta.url))
 const NEWLINE = 10
 
 /** A process of Node.js that reports its CPU time. The lines of its output are only counted. */
 export class NodeProgram {
-  lines = new Counter()
+  lines = new EventCount()
   #child
   #reports
   #micros = 0

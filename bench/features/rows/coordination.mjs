@@ -3,7 +3,7 @@ import { lock } from 'tutti/lock'
 import { runOnce } from 'tutti/run-once'
 import { shards } from 'tutti/shards'
 import { transactions } from 'tutti/transactions'
-import { Counter, costOf, spentOn, times } from '../cost.mjs'
+import { costOf, EventCount, spentOn, times } from '../cost.mjs'
 import { OPEN_MAPS, openMaps } from '../data.mjs'
 
 const PARTICIPANT = { prepare() {}, commit() {}, abort() {} }
@@ -58,7 +58,7 @@ export const COORDINATION = [
     sizes: [50, 900],
     async measure(bed, count) {
       const [holder, joiner] = await bed.servers(2)
-      const started = new Counter()
+      const started = new EventCount()
       const share = (group, starts) => started.after(starts, () => void shards(group, 'jobs', count, started.addOne))
       await share(holder, count)
       return (await spentOn(() => share(joiner, count / 2))) / (count / 2)

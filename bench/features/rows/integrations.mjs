@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { observe } from 'tutti/observe'
 import { TuttiStore } from 'tutti/rate-limit'
 import { LOOPBACK } from '../../../build/bench/feed/brokers.js'
-import { Counter, costOf, range, spentOn, times } from '../cost.mjs'
+import { costOf, EventCount, range, spentOn, times } from '../cost.mjs'
 import { openMaps, orderOf, scattered } from '../data.mjs'
 
 const WINDOW_MS = 60_000
@@ -59,7 +59,7 @@ export const INTEGRATIONS = [
       const [{ Server }, { createAdapter }] = await Promise.all([import('socket.io'), import('tutti/socket.io')])
       const [sender, receiver] = (await bed.servers(2)).map(group => new Server({ adapter: createAdapter(group) }))
       while ((await sender.of('/').adapter.serverCount()) < 2) await sleep(10)
-      const received = new Counter()
+      const received = new EventCount()
       receiver.on('order', received.addOne)
       const order = orderOf(bytes)
       const burst = () => times(BURST_MESSAGES, () => sender.serverSideEmit('order', order))

@@ -1,7 +1,7 @@
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { Counter, costOf, range, times } from '../cost.mjs'
+import { costOf, EventCount, range, times } from '../cost.mjs'
 
 const BURST_BYTES = 500_000
 const CALLS = { of: 'calls at once', sizes: [20, 2_000] }
@@ -10,7 +10,7 @@ const CALLS = { of: 'calls at once', sizes: [20, 2_000] }
 async function costOfDelivery(bytes, send, listen, clock) {
   const data = Buffer.alloc(bytes)
   const count = Math.ceil(BURST_BYTES / bytes)
-  const delivered = new Counter()
+  const delivered = new EventCount()
   await listen(delivered.addOne)
   return (await costOf(() => delivered.after(count, () => times(count, () => send(data))), { clock })) / count
 }
