@@ -237,7 +237,8 @@ describe('in a running server', { tags: 'slow' }, () => {
     const world = new MajorityWorld()
     const [a] = await world.found()
     const map = await world.openMap(a)
-    for (let i = 0; i < 30; i++) await world.until(map.set(`${i}`.padEnd(300), i))
+    // A small map would reopen from memory.
+    for (let i = 0; i < 30; i++) await world.until(map.set(`${i}`, ''.padEnd(80_000)))
     map.close()
     await world.run(100)
     damageFile(world.disk('a', 'log'), logFilesOf(world.disk('a', 'log'))[1], 'corrupted', 0.6)
