@@ -260,6 +260,24 @@ describe('faults', () => {
     expect(site.excluded).toEqual([])
   })
 
+  test('a follower behind a gateway finds a re-formed group whose first beacons it has missed', slow, async () => {
+    const site = await new Site({}, { votersMax: 3 }).addServers()
+    const forget = site.translate(['p'])
+    // A member that has sent something would send a status.
+    await site.add('p', { voter: false })
+    await site.run(3_000)
+    for (const name of 'bc') site.crash(name, { isSilent: true })
+    await site.run(4_000)
+    const mend = site.cut('a', 'p')
+    site.groups.a.reform()
+    await site.add('d', SERVER)
+    await site.run(2_000)
+    forget()
+    mend()
+    await site.run(5_000)
+    expect(site.namesIn('a')).toEqual(['a', 'd', 'p'])
+  })
+
   test('the view gets the new endpoint of a client that moves without a gateway', slow, async () => {
     const site = await separated(2)
     site.move('client0')
