@@ -1,4 +1,4 @@
-import { TuttiError } from '../base/errors.js'
+import { TuttiError } from 'tutti'
 import { report } from './exit.js'
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const

@@ -2,7 +2,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { TuttiError } from '../base/errors.js'
+import { TuttiError } from 'tutti'
 
 const PUBLIC = '.pub'
 /** macOS puts `._NAME` beside a file in archives and on shares, and Emacs `.#NAME` while it edits one. */

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
+import { TuttiError } from 'tutti'
 import { type BackupSummary, inspectBackup, type Restored, type RestoreOptions, restoreLog } from 'tutti/log'
-import { TuttiError } from '../base/errors.js'
 import { thousands, wrapped } from './columns.js'
 import { exitOnInterruption } from './interruption.js'
 import { readPublicKeys } from './key-files.js'

@@ -1,6 +1,5 @@
 import { closeSync, openSync, readSync } from 'node:fs'
-import type { Secret } from 'tutti'
-import { TuttiError } from '../base/errors.js'
+import { type Secret, TuttiError } from 'tutti'
 
 /**
  * More than `join` accepts, so that it refuses a longer file. A limit is needed because the file may be an endless
