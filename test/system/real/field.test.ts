@@ -3,6 +3,7 @@
 import { writeSync } from 'node:fs'
 import { describe, it } from 'vitest'
 import { scenarios } from '../field/index.js'
+import { relays } from '../field/relays.js'
 import { limitMsOf, type Outcome, perform, type Scenario, whyNot } from '../field/scenario.js'
 
 /** Troubles of real networks. FULL=1 plays some of them. `npm run field` plays all, and prints a line for each. */
@@ -20,7 +21,9 @@ describe('troubles of real networks', () => {
       it.skip(`${scenario.name} (${obstacle})`, () => {})
       continue
     }
-    it.concurrent(scenario.name, () => check(scenario), limitMsOf(scenario) + REMOVE_MS_MAX)
+    // Each of these keeps six or more processes busy. Beside others, they can miss their limits on two cores.
+    const test = relays.includes(scenario) ? it : it.concurrent
+    test(scenario.name, () => check(scenario), limitMsOf(scenario) + REMOVE_MS_MAX)
   }
 })
 
