@@ -107,6 +107,7 @@ export const relays: Scenario[] = [
         return JSON.stringify(command.events)
       }
       await tutti('pub', 'news.today', 'pears')
+      await tutti('pub', 'price.pears', '3', '--retain')
       const reply = await tutti('request', 'echo.client-0', '{"fruit":"plums"}')
       if (reply !== '[{"fruit":"plums"}]') throw new Error(`the reply is ${reply}`)
       const history = await tutti('sub', 'news.*', '--from', 'start', '--count', '1', '--json')
