@@ -14,7 +14,7 @@ export const FORMS = {
   client: sick => [...named(['a', 'b', 'worker'], SERVER), ...named(['caller', ...sick], CLIENT)],
   server: sick => [...named(['a', 'worker', ...sick], SERVER), ['caller', CLIENT]],
   sequencer: sick => [...named([...sick, 'a', 'worker'], SERVER), ['caller', CLIENT]],
-  default: sick => named(['a', 'worker', 'caller', ...(sick.length > 1 ? ['b'] : []), ...sick], {}),
+  default: sick => named(['a', 'worker', 'caller', ...(sick.length > 1 ? ['b'] : []), ...sick], { quorumMin: 1 }),
 }
 
 /** Whether the form has room for the fault. Three sick servers would be the whole quorum. */
