@@ -1,7 +1,6 @@
 // Maps changed files to the tests of their folders. Paths are relative to the repository, with forward slashes.
 import { readdirSync } from 'node:fs'
 import { posix, sep } from 'node:path'
-import { mutants } from '../test/repo/mutants/mutants.mjs'
 
 const TEST_FILES = readdirSync('test', { recursive: true })
   .filter(name => name.endsWith('.test.ts'))
@@ -19,6 +18,22 @@ const TESTED_ELSEWHERE = [
   [/^test\/system\/field\//, ['test/system/real/field.test.ts']],
 ]
 
+/** The folders that are also tested through whole groups. Every match counts. */
+const ALSO_TESTED = [
+  [/^src\/(protocol\/(engine|membership|multicast|view)|wire)\//, ['test/protocol/engine', 'test/protocol/scenarios']],
+  [/^src\/protocol\/(membership|view)\//, ['test/protocol/adversary', 'test/protocol/majority']],
+  [/^src\/protocol\/view\//, ['test/protocol/congestion', 'test/protocol/multicast']],
+  [/^src\/(protocol\/engine|wire)\//, ['test/protocol/hostile']],
+  [/^src\/(protocol\/engine|runtime)\//, ['test/group']],
+  [/^src\/(log|protocol\/membership\/restart|services\/(checkpoint|transfer))\//, ['test/protocol/recovery']],
+  [/^src\/(services\/[^/]+|runtime\/(event-gate|journal))\.ts$/, ['test/protocol/recovery']],
+  [/^src\/(log|cli\/operator|services\/backup)\//, ['test/protocol/operator']],
+  [/^src\/services\/(machines|replica)\//, ['test/recipes/map']],
+  [/^src\/services\/byzantine\//, ['test/protocol/byzantine']],
+  [/^src\/services\/transactions\//, ['test/protocol/commit']],
+  [/^src\/integrations\/postgresql\//, ['test/system/real/postgresql.test.ts']],
+]
+
 const testsAt = path => TEST_FILES.filter(file => file === path || file.startsWith(`${path}/`))
 
 /** The tests of a folder below test/, or of the nearest one above it that has some. */
@@ -31,11 +46,10 @@ function nearestTests(folder) {
 function testsOfFile(path) {
   const folder = posix.dirname(path)
   const elsewhere = TESTED_ELSEWHERE.find(([pattern]) => pattern.test(path))?.[1]
-  // A folder's mutants name the tests of its rules, wherever those are.
-  const named = mutants.filter(({ file }) => posix.dirname(file) === folder).flatMap(({ tests }) => tests)
+  const further = ALSO_TESTED.flatMap(([pattern, tests]) => (pattern.test(path) ? tests : []))
   return [
     ...(elsewhere?.flatMap(testsAt) ?? nearestTests(folder.replace(/^src\//, 'test/'))),
-    ...named.flatMap(testsAt),
+    ...further.flatMap(testsAt),
   ]
 }
 

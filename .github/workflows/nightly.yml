@@ -108,4 +108,4 @@ jobs:
       # Some mutants are caught only by tests with the servers that .ci/run has installed.
       - name: Run tonight's sample of the mutants
         if: ${{ !cancelled() }}
-        run: npm run mutants -- --every 20 --offset "$GITHUB_RUN_NUMBER"
+        run: npm run mutants -- --every 5 --offset "$GITHUB_RUN_NUMBER"

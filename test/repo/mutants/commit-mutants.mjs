@@ -142,13 +142,6 @@ export const commitMutants = [
     tests: OUTCOMES,
   },
   {
-    name: 'commit: takes false for a yes',
-    file: 'src/services/transactions/resource-manager.ts',
-    find: "refusal = 'prepare returned false'",
-    replace: 'refusal = undefined',
-    tests: ['test/protocol/commit/mistakes.test.ts'],
-  },
-  {
     name: 'commit: PostgreSQL takes a lost part for a committed one (T15)',
     file: `${POSTGRESQL}/database.ts`,
     find: 'hasMarker && !(await this.#hasCommitted(gid))',

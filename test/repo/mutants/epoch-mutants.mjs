@@ -145,13 +145,6 @@ export const epochMutants = [
     tests: RULES,
   },
   {
-    name: 'epochs: newcomers wait for 2k voters in a group that has grown',
-    file: 'src/protocol/byzantine/consensus/admission.ts',
-    find: 'roster.epoch.number > 0 && peer.height > roster.epoch.base',
-    replace: 'false',
-    tests: SCENARIOS,
-  },
-  {
     name: 'epochs: B35 a newcomer votes only once it has a checkpoint',
     file: 'src/protocol/byzantine/consensus/agreement.ts',
     find: 'if (this.isOpen || this.isSkipping) return false',
@@ -198,20 +191,6 @@ export const epochMutants = [
     file: 'src/protocol/byzantine/epochs/handover.ts',
     find: 'absent.length <= next.faultsMax',
     replace: 'absent.length <= next.size',
-    tests: NEWCOMERS,
-  },
-  {
-    name: 'epochs: later messages overtake a snapshot that has failed',
-    file: 'src/services/byzantine/checkpoint-transfer.ts',
-    find: 'draft.task.opensEpoch ? HOLD_MS_MAX : 0',
-    replace: '0',
-    tests: NEWCOMERS,
-  },
-  {
-    name: 'epochs: a snapshot is repeated after later messages',
-    file: 'src/services/byzantine/checkpoint-transfer.ts',
-    find: ' && this.#events.position === position',
-    replace: '',
     tests: NEWCOMERS,
   },
   {

@@ -14,3 +14,8 @@ test('every mutant names tests that exist', () => {
   const untested = mutants.filter(({ tests = [] }) => tests.length === 0 || !tests.map(at).every(existsSync))
   expect(untested.map(({ name }) => name)).toEqual([])
 })
+
+test('every mutant names a numbered rule, or belongs to the contract', () => {
+  const others = mutants.filter(({ name }) => !/^contract: |\b[BCMPRST]\d+/.test(name))
+  expect(others.map(({ name }) => name)).toEqual([])
+})

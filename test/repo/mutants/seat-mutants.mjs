@@ -7,8 +7,6 @@ const mutant = (name, file, find, replace, test) => ({
 })
 
 const SCENARIOS = 'protocol/recovery/seats'
-const MOVES = 'protocol/recovery/seat-moves'
-const LINKS = 'protocol/recovery/broken-links'
 const RULES = 'protocol/membership/seat-rules'
 
 /** Edits that break the rules of docs/internals/seats.md. */
@@ -96,82 +94,5 @@ export const seatMutants = [
     'view.expect > 0 ? servers : ',
     '',
     SCENARIOS,
-  ),
-  mutant(
-    'a restart continues the tokens of its log',
-    'protocol/membership/restart/restart-rules.ts',
-    'token - founder.index',
-    'token * 0',
-    MOVES,
-  ),
-  mutant(
-    'a newcomer counts for a lease before the others do',
-    'protocol/membership/leases/leadership.ts',
-    'Math.max(...this.#tenures.map(tenure => tenure.sinceMs))',
-    'NEVER',
-    MOVES,
-  ),
-  mutant(
-    'a joiner skips the probation of a group that has just restarted',
-    'protocol/membership/leases/leadership.ts',
-    'Math.min(nowMs - fromMs, PROBATION_MS)',
-    'PROBATION_MS',
-    MOVES,
-  ),
-  mutant(
-    'a group that grows waits for the majority of its new size',
-    'protocol/membership/quorum/seating.ts',
-    'Math.min(stated, Math.max(view.quorumMin, majorityOf(seats.length)))',
-    'stated',
-    'protocol/membership/scaling-model',
-  ),
-  mutant(
-    'leavers take the majority of the seats along',
-    'protocol/membership/agreement/next-view.ts',
-    'lacksSeats(handover.next) ? without : handover',
-    'without',
-    MOVES,
-  ),
-  mutant(
-    'leavers do not wait for a spare that is receiving the log',
-    'protocol/membership/quorum/seating.ts',
-    "{ ...peer, state: 'held' }",
-    'peer',
-    MOVES,
-  ),
-  mutant(
-    'returning servers flood a running group with announcements',
-    'protocol/membership/restart/group-restart.ts',
-    "Math.max(atMs, this.#options.sightings.untilMs('quorum'))",
-    'atMs',
-    MOVES,
-  ),
-  mutant(
-    'a joiner is admitted over a broken link',
-    'protocol/membership/discovery/admission.ts',
-    'unreached.length > 0 && !lacksVoters(view)',
-    'false',
-    LINKS,
-  ),
-  mutant(
-    'a broken link keeps a needed voter out',
-    'protocol/membership/discovery/admission.ts',
-    'unreached.length > 0 && !lacksVoters(view)',
-    'unreached.length > 0',
-    LINKS,
-  ),
-  mutant(
-    'a joiner tests a broken link only at the old endpoint',
-    'protocol/membership/discovery/discovery.ts',
-    'moved.slice(0, known.length)',
-    '[]',
-    'group/address-changes',
-  ),
-  mutant(
-    'a full group refuses a member that has restarted',
-    'protocol/membership/discovery/admission.ts',
-    ' || replacedRank >= 0',
-    '',
-    'group/full-group',
   ),
 ]

@@ -1,14 +1,11 @@
 const GATED = ['test/protocol/recovery/gate.test.ts']
 const DAMAGED = ['test/protocol/recovery/damaged-logs.test.ts']
 const JOINER = ['test/protocol/majority/lagging-joiner.test.ts']
-const FAILING = ['test/log/every-failure.test.ts']
 const FOLDERS = ['test/log/damaged-logs.test.ts']
 const VOLUMES = ['test/protocol/recovery/small-volumes.test.ts']
 const DAMAGED_LOGS = 'src/log/damaged-logs.ts'
-const POLICY = 'src/services/checkpoint/policy.ts'
 const BYZANTINE = 'src/protocol/byzantine/storage/journal.ts'
 const SUPPLIED = ['test/protocol/byzantine/supplied-log.test.ts']
-const SEGMENTS = 'src/log/segment-files.ts'
 const GATE = 'src/services/event-gate.ts'
 const HEALER = 'src/services/log-healer.ts'
 const EXPORT = 'src/integrations/export/index.ts'
@@ -18,49 +15,6 @@ const mutant = (name, tests, file, find, replace) => ({ name: `storage: ${name}`
 
 /** Mistakes with changes that are not durable yet, and with damaged or copied logs. */
 export const storageMutants = [
-  mutant(
-    'keeps the entries of leavers after dropped changes',
-    ['test/protocol/scenarios/minorities.test.ts'],
-    'src/services/replica/manager.ts',
-    'copy.skipToView(agreed)',
-    'void copy',
-  ),
-  mutant('disk error: retries in a new segment', FAILING, SEGMENTS, 'block !== this.#torn', 'true'),
-  mutant(
-    'disk error: gives up a block on a full disk',
-    FAILING,
-    SEGMENTS,
-    'isFullError(error) ? error : logError(this.#disk, segment',
-    'logError(this.#disk, segment',
-  ),
-  mutant(
-    'disk error: gives up a header on a full disk',
-    FAILING,
-    SEGMENTS,
-    'isFullError(error) ? error : logError(this.#disk, name',
-    'logError(this.#disk, name',
-  ),
-  mutant(
-    'disk error: gives up a segment on a full disk',
-    FAILING,
-    SEGMENTS,
-    'isFullError(error) ? error : logError(disk',
-    'logError(disk',
-  ),
-  mutant(
-    'disk error: takes a retry of 0.5 for damage',
-    FAILING,
-    'src/log/scan.ts',
-    ' && headers[i + 1]?.first !== next',
-    '',
-  ),
-  mutant(
-    'disk error: does not heal a bad sector at the start',
-    FAILING,
-    'src/log/disk-log.ts',
-    'asDamage(disk, error)',
-    'error',
-  ),
   mutant('applies a change on delivery (R22)', GATED, GATE, 'index <= this.#durability.index', 'true'),
   mutant(
     'lets events overtake a change (R22)',
@@ -69,7 +23,6 @@ export const storageMutants = [
     'if (this.#isExempt(event))',
     'if (this.#isDurable(event))',
   ),
-  mutant('holds the transfer of the log back', GATED, GATE, 'DURABILITY_CHANNEL, LOG_CHANNEL,', 'DURABILITY_CHANNEL,'),
   mutant(
     'announces a change before its sync (R22)',
     GATED,
@@ -115,13 +68,6 @@ export const storageMutants = [
     'src/protocol/membership/discovery/discovery.ts',
     'this.#options.disk.isDamaged',
     'false',
-  ),
-  mutant(
-    'keeps a damaged provider',
-    DAMAGED,
-    'src/protocol/membership/agreement/state-holders.ts',
-    'all.every(isDamaged)',
-    'true',
   ),
   mutant(
     'stops the side without the copy (S7)',
@@ -188,34 +134,6 @@ export const storageMutants = [
     SUPPLIED,
     BYZANTINE,
     'if (journal.voter !== null) ',
-    '',
-  ),
-  mutant(
-    'room: retries a checkpoint only after an interval',
-    VOLUMES,
-    POLICY,
-    'this.#retry.onFailure(this.#intervalBytes)',
-    '',
-  ),
-  mutant(
-    'room: keeps what has piled up after a failed checkpoint',
-    VOLUMES,
-    POLICY,
-    'AFTER_FAILURE = 2',
-    'AFTER_FAILURE = 1',
-  ),
-  mutant(
-    'room: does not retry a Byzantine checkpoint',
-    ['test/protocol/byzantine/bad-disks.test.ts'],
-    'src/group/byzantine.ts',
-    'retry.onFailure(bytes)',
-    '',
-  ),
-  mutant(
-    'room: retries a checkpoint that a later one has replaced',
-    SUPPLIED,
-    BYZANTINE,
-    'if (this.#saves === 1) ',
     '',
   ),
 ]

@@ -36,6 +36,7 @@ test.each([
   ['src/services/replica/copy.ts', 'test/services/replica/results.test.ts'],
   ['src/services/streams/removed.ts', 'test/services/streams.test.ts'],
   ['src/services/transactions/caller.ts', 'test/protocol/commit/transactions.test.ts'],
+  ['src/protocol/membership/choice.ts', 'test/protocol/scenarios/decision.test.ts'],
   ['test/protocol/adversary/explore.ts', 'test/protocol/adversary/every-crash.test.ts'],
   ['examples/production/server.mjs', 'test/system/examples/production.test.ts'],
   ['README.md', 'test/repo/docs/snippets.test.ts'],
