@@ -17,7 +17,10 @@ const APP_LIMITED_MS = 10
 /** A report is overdue after OVERDUE_DELAYS times the network delay, plus OVERDUE_MS for a late timer. */
 const OVERDUE_DELAYS = 2
 const OVERDUE_MS = 2
-/** Replaces OVERDUE_MS while other streams share the path, unless host stalls have been measured (`four-1G`). */
+/**
+ * Replaces OVERDUE_MS while other streams share the path, unless host stalls have been measured. This matters when four
+ * senders fill a gigabit port (`four-1G`).
+ */
 const SHARED_OVERDUE_MS = 8
 /** The report timeout until a delay has been measured. On a slow port, two requests can be this far apart. */
 const FIRST_OVERDUE_MS = 50
@@ -35,7 +38,7 @@ const REPAIR_ROUND_TRIPS = 8
 /**
  * With parity it takes up to this many. But the window never shrinks for that below what arrives in PARITY_QUEUE_MS
  * plus PARITY_STALLS host stalls, because long stalls of the sender and of a receiver can follow each other. The limit
- * keeps latency low in `eleven-loss5-pauses`.
+ * keeps latency low when eleven members lose 5 % of the packets and stall for up to 30 ms (`eleven-loss5-pauses`).
  */
 const PARITY_ROUND_TRIPS = 24
 const PARITY_QUEUE_MS = 3
@@ -288,8 +291,8 @@ export class CongestionControl {
 
   #bytesMax(): number {
     const bytesMax = this.#flowBytesMax()
-    // Behind the standing queue of cross traffic, packets wait at the switch and not in a receive buffer
-    // (`tcp-q1024/208K`).
+    // Behind the standing queue of cross traffic, packets wait at the switch and not in a receive buffer. For example,
+    // a TCP flow keeps a port's queue of 1 MiB filled, and the receivers' buffers have only 208 KiB (`tcp-q1024/208K`).
     return this.path.controller.hasExternalDelay
       ? bytesMax
       : Math.min(bytesMax, this.#options.bufferBytes / this.#streams)
@@ -297,7 +300,8 @@ export class CongestionControl {
 
   /**
    * The flow-control window must last until a gap is repaired. If every round has a gap and NACKs are suppressed, that
-   * takes several round trips, so the queue has to stay short (`ten-loss1`).
+   * takes several round trips, so the queue has to stay short. This happens when ten members on gigabit links each lose
+   * 1 % of the packets (`ten-loss1`).
    */
   #flowBytesMax(): number {
     const { bytesMax, receivers } = this.#options
@@ -331,8 +335,8 @@ export class CongestionControl {
   #overdueMs(): number {
     const { delayMs, stallMs } = this.path.estimate
     if (!this.#options.isCrashTolerant || this.#hasBlockingReader) return Number.POSITIVE_INFINITY
-    // Several streams can overflow a port, which then drops their requests. Sending more would make that worse
-    // (`four-10M`).
+    // Several streams can overflow a port, which then drops their requests, as when four senders start on links of 10
+    // Mbit/s (`four-10M`). Sending more would make that worse.
     if (delayMs === 0) return this.#streams === 1 ? FIRST_OVERDUE_MS : Number.POSITIVE_INFINITY
     return OVERDUE_DELAYS * delayMs + (this.#streams > 1 && stallMs < OVERDUE_MS ? SHARED_OVERDUE_MS : OVERDUE_MS)
   }
@@ -365,10 +369,11 @@ export class CongestionControl {
     const pathMs = Math.max(ROUND_TRIP_MS_MIN, isCpuBound ? 0 : delayMs)
     const bytesPerMs = Math.min((PACING_GAIN * windowBytes) / pathMs, bytesPerMsMax)
     // Pacing by the round trip to the farthest member would spread out each burst of a light sender, also for the near
-    // members (`offers-far`, `replies-far`).
+    // members. Examples are ten bursts of offers or ten large replies a second, with one member 40 ms away
+    // (`offers-far`, `replies-far`).
     const unpacedBytes = this.isAppLimited ? Math.min(windowBytes, bytesPerMs * pathMs) : 0
-    // A busy event loop comes back later than the pacer has asked for, and may make up for that time (`four` with long
-    // stalls).
+    // A busy event loop comes back later than the pacer has asked for, and may make up for that time. This matters when
+    // four senders share a port and their processes often stall (`four` with long stalls).
     const lateMs = this.#pacer.hasCredit ? 0 : Math.min(nowMs - this.#pacer.readyAtMs - BURST_MS, pathMs)
     const burstBytes = Math.max(2 * this.#packetBytes, BURST_MS * bytesPerMs, unpacedBytes)
     this.#pacer.refill(bytesPerMs, burstBytes, nowMs, lateMs > 0 ? lateMs * bytesPerMs : 0)

@@ -27,7 +27,10 @@ const EXTERNAL_MS_MAX = 150
 const JITTERS = 6
 /** The factor by which a feed's window grows under heavy jitter. */
 const FEED_GROWTH = 1.5
-/** The jitter that the bursts of several streams cause on any link (`three`). */
+/**
+ * The jitter that the bursts of several streams cause on any link, as when three members all send at full rate
+ * (`three`).
+ */
 const SHARED_JITTER_MS = 0.3
 /** Multiplicative decrease: the factor after congestion loss (RFC 9438), and the smallest factor in any round. */
 const AFTER_LOSS = 0.7
@@ -36,11 +39,14 @@ const DECREASE_MAX = 0.5
 const BACKED_OFF = 0.9
 /** Above this rate of random loss, TCP cannot fill a link, so there is no need to yield to it. */
 const LOSSY = 0.02
-/** The longest stalls of a host last about this many times the smoothed one (`loss5-bursts-peers`). */
+/**
+ * The longest stalls of a host last about this many times the smoothed one. This matters for a sender with `peers`
+ * whose receivers lose 5 % of the packets in bursts (`loss5-bursts-peers`).
+ */
 const STALL_SPREAD = 2
 /**
- * Near its size at the last loss, the window grows by its own size per CREEP_MS, and by at least CREEP_MIN per round
- * (`tcp-q1024`, delay-controller.test.ts).
+ * Near its size at the last loss, the window grows by its own size per CREEP_MS, and by at least CREEP_MIN per round.
+ * This matters beside a TCP flow in a deep queue (`tcp-q1024`, delay-controller.test.ts).
  */
 const CREEP_MS = 300
 const CREEP_MIN = 1 / 32
@@ -107,8 +113,8 @@ export class DelayController implements Controller {
     // A sender that flow control blocks can cause a queue without filling the window, which must still shrink
     // (delay-controller.test.ts).
     else if (!round.wasAppLimited) bytes = Math.min(bytes, this.#afterDelay(round, isRecovering))
-    // Under a policer's cap, nothing else stops the window's growth. It would flood the path once the cap is lifted
-    // (`policer-followers`).
+    // Under a policer's cap, nothing else stops the window's growth. It would flood the path once the cap is lifted, as
+    // when a policer limits one follower to a tenth of the link's rate (`policer-followers`).
     const usableBytes = Math.min(bytesMax, 2 * this.bytesPerMsMax * Math.max(NOISE_MS, this.#estimate.delayMs))
     this.windowBytes = Math.max(bytesMin, Math.min(bytes, usableBytes))
     return isOverflow
@@ -136,7 +142,8 @@ export class DelayController implements Controller {
 
   #updateExternalDelay(round: Round, isJitter: boolean): void {
     this.#external.endRound(round, this.#estimate)
-    // A sole sender that is application-limited causes no queue, so any added delay is external (`feed-far`).
+    // A sole sender that is application-limited causes no queue, so any added delay is external. An example is a light
+    // feed with one receiver 100 ms away (`feed-far`).
     const wasLight = round.streams === 1 && round.wasAppLimited
     const addedMs = round.leastDelayMs - this.#estimate.leastMs - this.#external.ms
     if ((wasLight || isJitter) && addedMs > QUEUE_MS)
@@ -149,7 +156,8 @@ export class DelayController implements Controller {
     const hasQueue = this.#queueMs() > Math.max(NOISE_MS, this.#stallAllowanceMs(round.streams))
     const isAlone = round.streams === 1
     const isUncongested = !isRecovering && this.#isUncongested(round, hasQueue)
-    // Without a queue, one more lost packet is tolerated (`four-q32-stalls`).
+    // Without a queue, one more lost packet is tolerated. This matters when four senders that stall now and then share
+    // a shallow queue (`four-q32-stalls`).
     const isExcessive = lost > this.#randomLoss.lostMax(sent, isAlone) + (hasQueue ? 0 : 1)
     this.#randomLoss.add(sent, lost, isUncongested)
     this.#hadQueue = hasQueue
@@ -159,12 +167,15 @@ export class DelayController implements Controller {
 
   /** Whether a smaller window would not have avoided the losses of this round, which therefore count as random. */
   #isUncongested(round: Round, hasQueue: boolean): boolean {
-    // Only another stream could have filled a queue within the round (`four-q32-stalls`).
+    // Only another stream could have filled a queue within the round, as when four senders that stall now and then
+    // share a shallow queue (`four-q32-stalls`).
     if (round.streams > 1) return !this.#hadQueue && !hasQueue && this.#hasBackedOff(round)
-    // A window that loss holds at its minimum cannot back off to find out (latency in `bursts-policer`).
+    // A window that loss holds at its minimum cannot back off to find out. This keeps latency low when bursts of
+    // messages meet a policer whose bucket is smaller than one message (`bursts-policer`).
     if (!hasQueue && this.windowBytes <= this.#bytesMin(round) + this.#packetBytes) return true
-    // On a path that is known to be lossy, the estimate would otherwise decay until chance causes the next back-off
-    // (`loss5-bursts-peers`, and latency in `frames-policer`).
+    // On a path that is known to be lossy, the estimate would otherwise decay until chance causes the next back-off.
+    // Such a path loses 5 % of the packets in bursts (`loss5-bursts-peers`), or has a policer that drops a part of each
+    // video frame (latency in `frames-policer`).
     const isIdle = !hasQueue && this.#randomLoss.rate > LOSSY && this.#isBelowPeak(round)
     return !this.#hadQueue && (isIdle || this.#hasBackedOff(round))
   }
@@ -172,7 +183,8 @@ export class DelayController implements Controller {
   /** Whether the link has spare capacity, judged by the rate: a shallow queue overflows without measurable delay. */
   #hasBackedOff(round: Round): boolean {
     if (this.windowBytes >= BACKED_OFF * this.#peakBytes) return false
-    // A window near its minimum cannot lower the rate much further (latency in `frames-policer`).
+    // A window near its minimum cannot lower the rate much further. This keeps latency low when a policer drops a part
+    // of each video frame (`frames-policer`).
     return this.#isBelowPeak(round) || this.windowBytes <= 2 * this.#bytesMin(round)
   }
 
@@ -185,9 +197,9 @@ export class DelayController implements Controller {
     this.#peakBytesPerMs = goodputOf(round)
     this.#peakSent = round.sent
     this.#peakLost = round.lost
-    // Heavy loss shrinks the window further (`four-1G`).
+    // Heavy loss shrinks the window further, as when four senders overflow a gigabit port (`four-1G`).
     const factor = Math.min(AFTER_LOSS, 1 - round.lost / round.sent)
-    // A stream with less than its share gives up less (fairness in `four-1G`).
+    // A stream with less than its share gives up less. This evens out the rates of the four senders in that scenario.
     return this.#decrease(factor ** (1 / Math.max(1, this.#share.weight)))
   }
 
@@ -220,13 +232,15 @@ export class DelayController implements Controller {
 
   /** The delay that jitter explains, without the jitter from packet serialization and from other streams' bursts. */
   #jitterAllowanceMs({ streams, jitterMs, bytesPerMs }: Round): number {
-    // A request may wait behind a packet of every second stream (latency in `three`).
+    // A request may wait behind a packet of every second stream. Taking that for jitter would raise the latency when
+    // three members all send at full rate (`three`).
     const netMs =
       jitterMs - (Math.max(1, streams / 2) * this.#packetBytes) / bytesPerMs - (streams > 1 ? SHARED_JITTER_MS : 0)
-    // Bursts of repairs add jitter in proportion to the window. Allowing for all of it would let both grow without end
-    // (latency in `loss5-bursts`).
+    // Bursts of repairs add jitter in proportion to the window. Allowing for all of it would let both grow without end,
+    // and with them the latency on a path that loses 5 % of the packets in bursts (`loss5-bursts`).
     const jitters = this.#mayBeBurst(streams === 1) ? JITTERS / 2 : JITTERS
-    // The external delay may already include the jitter (latency in `two-groups`).
+    // The external delay may already include the jitter. Counting it twice would raise the latency when two groups send
+    // at full rate on the same hosts (`two-groups`).
     return Math.max(0, jitters * netMs - this.#external.ms)
   }
 
@@ -235,7 +249,8 @@ export class DelayController implements Controller {
     const { isCpuBound } = this.#estimate
     const externalMs = this.#external.ms
     const shareMs = Math.min((QUEUE_SHARE * externalMs) / streams, EXTERNAL_MS_MAX - externalMs)
-    // External delay uses up a part of the target (latency in `slow`).
+    // External delay uses up a part of the target. This keeps latency low when one receiver's link is ten times slower
+    // than the others (`slow`).
     return Math.max(isCpuBound ? STALL_MS_MAX : QUEUE_MS - externalMs, 2 * NOISE_MS, shareMs)
   }
 
@@ -244,8 +259,9 @@ export class DelayController implements Controller {
     const bytes = this.windowBytes
     let fastBytes = 0
     const shortMs = Math.max(targetMs - QUEUE_MS / 2, targetMs / 2)
-    // In slow start, a feed's window grows by all that has arrived (`feed-far`). Later, a window grows twice as fast
-    // without a queue as with a short one (latency in `frames-policer`).
+    // In slow start, a feed's window grows by all that has arrived. This matters with a receiver 100 ms away
+    // (`feed-far`). Later, a window grows twice as fast without a queue as with a short one. This keeps latency low
+    // when a policer drops a part of each video frame (`frames-policer`).
     if (this.#isSlowStart && queueMs < Math.min(shortMs, QUEUE_MS / 2)) fastBytes = wasAppLimited ? sentBytes : bytes
     else if (queueMs < shortMs) fastBytes = bytes / (queueMs <= NOISE_MS ? 4 : 8)
     if (this.#wasLossCongestion(streams === 1)) {
@@ -253,19 +269,23 @@ export class DelayController implements Controller {
       fastBytes = Math.min(fastBytes, Math.max(creepBytes, Math.abs(bytes - this.#peakBytes) / 4))
     }
     const weightedBytes = Math.max(this.#packetBytes / streams, fastBytes) * this.#share.weight
-    // The weight must not speed up slow start, whose last round already overflows a queue (`four-1G`).
+    // The weight must not speed up slow start, whose last round already overflows a queue, as when four senders start
+    // on gigabit links (`four-1G`).
     return Math.min(weightedBytes, Math.max(bytes, fastBytes))
   }
 
   /**
-   * Whether the last decrease still looks like congestion, given what is now known about random loss
-   * (`loss1-rtt20`).
+   * Whether the last decrease still looks like congestion, given what is now known about random loss. Otherwise a
+   * chance loss would slow the window's growth on a path with 1 % loss and a round trip of 20 ms (`loss1-rtt20`).
    */
   #wasLossCongestion(isAlone: boolean): boolean {
     return !this.#mayBeBurst(isAlone) && this.#peakLost > this.#randomLoss.lostMax(this.#peakSent, isAlone)
   }
 
-  /** Whether the path loses random bursts, so that a loss says nothing about its capacity (`loss5-bursts-peers`). */
+  /**
+   * Whether the path loses random bursts, so that a loss says nothing about its capacity. For example, each receiver
+   * loses 5 % of the packets, about ten in a row (`loss5-bursts-peers`).
+   */
   #mayBeBurst(isAlone: boolean): boolean {
     return isAlone && this.#randomLoss.rate > LOSSY && this.#randomLoss.isBursty
   }

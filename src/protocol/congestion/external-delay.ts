@@ -5,12 +5,12 @@ import type { PathEstimate } from './path-estimate.js'
 const FUTILE_WINDOW = 0.7
 /**
  * With several streams, the rate must fall to this fraction. Their rates vary more, and a misjudgement would starve the
- * others (`three`).
+ * others, as when three members all send at full rate (`three`).
  */
 const FUTILE_SHARED_RATE = 0.5
 /**
- * The estimate expires after the window has been full for this time, clamped to these numbers of rounds
- * (`tcp-q1024`).
+ * The estimate expires after the window has been full for this time, clamped to these numbers of rounds. This matters
+ * beside a TCP flow that takes seconds to fill a deep queue (`tcp-q1024`).
  */
 const LIFETIME_MS = 1_000
 const LIFETIME_ROUNDS_MIN = 32
@@ -35,13 +35,14 @@ export class ExternalDelay {
   /** The remaining fraction of the estimate's lifetime. */
   #life = 0
   /**
-   * The estimate may reflect the sender's own burst, so it expires once the sender is not application-limited
-   * (latency in `wifi-peers`).
+   * The estimate may reflect the sender's own burst, so it expires once the sender is not application-limited. This
+   * keeps latency low for a sender on Wi-Fi that sends a copy to each receiver (`wifi-peers`).
    */
   #isTentative = false
 
   endRound({ wasLimited, wasAppLimited }: Round, { delayMs, leastMs }: PathEstimate): void {
-    // The estimate must fall when TCP backs off, before this stream has filled the room that it leaves (`tcp`).
+    // When a TCP flow on the same port backs off, the estimate must fall before this stream has filled the room that
+    // the flow leaves (`tcp`).
     this.#smoothedMs += (delayMs - this.#smoothedMs) / 2
     if (this.#isTentative && !wasAppLimited) this.#life = 0
     if (wasLimited)
@@ -60,7 +61,8 @@ export class ExternalDelay {
     const windowShare = windowBytes / this.priorWindowBytes
     // Under external delay the rate falls with the window; otherwise it stays. The threshold lies in between.
     const rateShare = streams === 1 ? Math.sqrt(windowShare) : FUTILE_SHARED_RATE
-    // Streams that this member cannot see may have taken what it gave up (latency in `direct-four`).
+    // Streams that this member cannot see may have taken what it gave up. This keeps latency low when four members send
+    // direct messages to the same receiver (`direct-four`).
     return knowsAllStreams && bytesPerMs < rateShare * this.#priorBytesPerMs && windowShare < FUTILE_WINDOW
   }
 

@@ -10,7 +10,8 @@ const CHANCE_PACKETS = 2
 /** Host delay beyond this counts as queueing, because heartbeats wait in the same sockets. */
 const HOST_MS_MAX = 50
 /**
- * A more recent request may have just missed the Wi-Fi beacon that woke a receiver from power saving (`frames-doze`).
+ * A more recent request may have just missed the Wi-Fi beacon that woke a receiver from power saving. For example,
+ * video frames go to a receiver whose access point holds its packets for up to 307 ms (`frames-doze`).
  */
 const FRESH_MS = 5
 

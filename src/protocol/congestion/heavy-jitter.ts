@@ -7,15 +7,18 @@ const JITTER_MS_MIN = 2
  */
 const JITTERS_MAX = 80
 /**
- * Host stalls make a bulk sender look like a feed. A delay below this multiple of a stall may be its own queue
- * (latency in `one-stalls`).
+ * Host stalls make a bulk sender look like a feed. A delay below this multiple of a stall may be its own queue. This
+ * keeps latency low when the members stall for a third of the time, up to 30 ms at once (`one-stalls`).
  */
 const QUEUE_STALLS = 4
 /** A longer delay always counts as a queue, because heartbeats might wait in it. */
 const DELAY_MS_MAX = 220
 /** For this many rounds after it was application-limited, a sender may be a feed that is catching up. */
 const FEED_ROUNDS = 16
-/** A full link delivers the same rate in each round, within this fraction (latency in `peers-slow`). */
+/**
+ * A full link delivers the same rate in each round, within this fraction. Recognizing that keeps latency low when a
+ * sender with `peers` has one receiver on a slow link (`peers-slow`).
+ */
 const STEADY = 0.03
 
 /**

@@ -171,7 +171,8 @@ export class LimitingReceivers {
   }
 
   #time(source: number, poll: Poll, details: ReportDetails | undefined, promptAtMs: number): void {
-    // The answer of a section has passed two ports, and may have queued at both (latency in `followers-slow`).
+    // The answer of a section has passed two ports, and may have queued at both. Halving it keeps latency low when one
+    // follower's link is ten times slower than the others (`followers-slow`).
     const ms = (promptAtMs - poll.sentMs - Math.max(0, details?.held ?? 0)) / (details?.section ? 2 : 1)
     if (!(ms >= 0)) return
     poll.leastMs = Math.min(poll.leastMs, ms)

@@ -7,8 +7,9 @@ const WEIGHT_MAX = 4
 
 /**
  * Compares the rate of a stream with the mean of all streams on its path. Delay and loss alone do not even out the
- * rates: the reports to a small sender wait behind the data of the large ones, and a large one takes overflows for
- * random loss. But every member receives every stream, so each knows its share (`three`).
+ * rates when, say, three members all send at full rate (`three`): the reports to a small sender wait behind the data of
+ * the large ones, and a large one takes overflows for random loss. But every member receives every stream, so each
+ * knows its share.
  */
 export class LinkShare {
   /** 1 at an equal share. It scales the target queue and the window's growth, and softens the decrease after loss. */

@@ -52,8 +52,8 @@ export class PolicerLimit {
 
   /**
    * @param queueMs  how long the round's quickest packet has waited in queues
-   * @param isWindowSmall  a smaller window cannot end the loss. Otherwise only excessive loss is suspect
-   * (`loss5-bursts`)
+   * @param isWindowSmall  a smaller window cannot end the loss. Otherwise only excessive loss is suspect, because a
+   * path without a policer may lose 5 % of the packets in bursts (`loss5-bursts`)
    */
   endRound({ sent, lost, sentBytes, durationMs, wasAppLimited }: Round, queueMs: number, isWindowSmall: boolean): void {
     if (!Number.isFinite(durationMs)) return
@@ -68,8 +68,8 @@ export class PolicerLimit {
     const [lossRate, bytesPerMs] = [interval.lost / interval.sent, interval.bytes / Math.max(1, interval.ms)]
     if (this.bytesPerMs !== NONE) return this.#follow(lossRate, bytesPerMs)
     if (lossRate <= LIGHT) this.#heavy = HEAVY
-    // An application-limited sender wastes little, and a cap would only delay its messages for all receivers
-    // (`bursts-policer`).
+    // An application-limited sender wastes little, and a cap would only delay its messages for all receivers. For
+    // example, it sends two bursts a second, and one receiver is behind a policer (`bursts-policer`).
     const isHeavy = !interval.wasAppLimited && lossRate > (isWindowSmall ? this.#heavy : EXCESSIVE)
     // One interval is never enough, because a single burst can take all of it (delay-controller.test.ts).
     this.#evidence = isHeavy ? this.#evidence + Math.min(lossRate, EXCESSIVE) : 0
@@ -96,13 +96,13 @@ export class PolicerLimit {
   }
 
   /**
-   * Lowers the cap. Under heavy loss, lost reports make the rate seem too low, so the next step up is larger
-   * (`policer-followers`).
+   * Lowers the cap. Under heavy loss, lost reports make the rate seem too low, so the next step up is larger. This
+   * matters when a policer limits one follower to a tenth of the link's rate (`policer-followers`).
    */
   #lower(lossRate: number, bytesPerMs: number): void {
     this.bytesPerMs = Math.max(BYTES_PER_MS_MIN, bytesPerMs * Math.max(KEPT_MIN, 1 - lossRate))
-    // Keep the step until the cap has risen once: the loss may concern packets that were sent before the cap
-    // (`policer-followers`).
+    // Keep the step until the cap has risen once: in that scenario, the loss may concern packets that were sent before
+    // the cap.
     this.#step = Math.max(this.#hasRisen ? STEP_MIN : this.#step, lossRate ** 2 / 2)
     this.#hasRisen = false
   }

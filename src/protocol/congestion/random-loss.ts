@@ -2,7 +2,10 @@
 
 /** The highest loss rate that counts as random. */
 const RANDOM_MAX = 0.3
-/** The most that is added to the estimated rate for its error (`loss1-rtt20`). */
+/**
+ * The most that is added to the estimated rate for its error. This matters on a path with 1 % loss and a round trip of
+ * 20 ms (`loss1-rtt20`).
+ */
 const MARGIN_MAX = 0.03
 /** The loss rates are averaged over about this many packets. */
 const MEMORY_PACKETS = 1_000
@@ -39,8 +42,8 @@ export class RandomLoss {
    */
   readonly #overall = new LossRate()
   /**
-   * The mean number of packets that are lost together. Longer bursts raise the variance of a round's loss
-   * (latency in `frames-policer`).
+   * The mean number of packets that are lost together. Longer bursts raise the variance of a round's loss. Allowing for
+   * that keeps latency low when a policer drops a part of each video frame (`frames-policer`).
    */
   #burstPackets = 1
 
@@ -51,7 +54,8 @@ export class RandomLoss {
       const together = Math.max(1, lost - sent * this.rate)
       this.#burstPackets += ((together - this.#burstPackets) * lost) / (lost + BURST_MEMORY_PACKETS)
     }
-    // Without the decay, losses that other flows once caused would count as random for ever (`four-q32-stalls`).
+    // Without the decay, losses that other flows once caused would count as random for ever, as when four senders that
+    // stall now and then share a shallow queue (`four-q32-stalls`).
     if (isUncongested) this.#uncongested.add(sent, lost)
     else this.#uncongested.add(DECAY * sent, 0)
   }
