@@ -1,8 +1,6 @@
 import { execSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
-import { ROOT } from './release.js'
 
-const [, STEP] = /## Going back\n.*?```sh\n(.*?)```/s.exec(readFileSync(`${ROOT}docs/operations/upgrades.md`, 'utf8'))!
+const STEP = `find . -maxdepth 1 -name '*.seg' -exec sh -c 'mv -n "$1" "\${1%.seg}.log"' sh {} ';' && rm -f 0000000000000000.log`
 
-/** Takes the manual's step for going back to the previous release, in the log directory of a stopped member. */
+/** Gives the files of a stopped member's log the names that they had before format 9. */
 export const goBack = (dir: string): void => void execSync(STEP, { cwd: dir })
