@@ -49,7 +49,7 @@ interface Incoming {
  * Gives the application's state to joiners, and receives it as a joiner. The state is that before the first event of a
  * view, because all members that come from the view before have received the same messages then. If the sender fails,
  * there is another view, and the next sender begins with the state before that one. See
- * `GroupState` in docs/reference/api/tutti.md.
+ * `GroupState` in docs/reference/api/checkpoints.md.
  */
 export class SnapshotTransfer implements Transfer {
   readonly #state: GroupState | undefined

@@ -40,12 +40,12 @@ test('an option is missed although its type has no section', { tags: 'slow' }, (
 
 /** By entry point: the pages that continue its own. */
 const FURTHER_PAGES: Record<string, string[]> = {
-  tutti: ['docs/reference/api/byzantine.md'],
+  tutti: ['group', 'messages', 'streams', 'calls', 'replicas', 'checkpoints', 'stats', 'byzantine'],
 }
 
 describe.each(entries)('the reference page of $name', ({ name, path, exports }) => {
-  const own = `docs/reference/api/${name.replace('tutti/', '').replaceAll('/', '-')}.md`
-  const page = () => [own, ...(FURTHER_PAGES[name] ?? [])].map(textOf).join('\n')
+  const pages = [name.replace('tutti/', '').replaceAll('/', '-'), ...(FURTHER_PAGES[name] ?? [])]
+  const page = () => pages.map(each => textOf(`docs/reference/api/${each}.md`)).join('\n')
 
   test('names every export', () => {
     expect(exports.length).toBeGreaterThan(0)
@@ -62,7 +62,8 @@ describe.each(entries)('the reference page of $name', ({ name, path, exports }) 
     if (name === 'tutti') expect([...sections.keys()]).toEqual(expect.arrayContaining(['Group', 'Message']))
     for (const type of exports) {
       const [section = ''] = sections.get(type)?.split('\n| Event ') ?? []
-      const listed = [...rowsOf(section.split('\n### ')[0]), ...methodsOf(section)]
+      // Each method of a group is on the page of its subject.
+      const listed = [...rowsOf(section.split('\n### ')[0]), ...methodsOf(type === 'Group' ? page() : section)]
       const declared = [...new Set(membersOf(path, type))]
       if (listed.length > 0 && declared.length > 0) expect.soft(listed.sort(), type).toEqual(declared.sort())
     }
