@@ -17,8 +17,7 @@ import { PassThrough, Readable } from 'node:stream'
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { DiskWatchdog } from '../../src/cli/files/disk-watchdog.js'
 import { type FileMeta, fileMetaOf } from '../../src/cli/files/file-meta.js'
-import { localNameOf } from '../../src/cli/files/file-name.js'
-import { FileStore } from '../../src/cli/files/file-store.js'
+import { FileStore, localNameOf } from '../../src/cli/files/file-store.js'
 import { progressLine, TransferProgress, UNREAD_BYTES_MAX } from '../../src/cli/files/progress.js'
 
 describe('a name from the network', () => {

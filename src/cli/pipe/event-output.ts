@@ -1,11 +1,10 @@
 import { once } from 'node:events'
 import type { Writable } from 'node:stream'
+import { LRUCache } from 'lru-cache'
 import type { Member, Message, TuttiError } from 'tutti'
 import { mayHaveLargeInteger } from '../json.js'
 import { LineBatch } from '../line-batch.js'
 import { eventLine, messageLine, senderFields, toldLine } from './codec.js'
-import { IndexMap } from './index-map.js'
-import { PrintedNumbers } from './printed-numbers.js'
 
 /** How often `flushed` checks whether the reader still reads. */
 const CHECK_MS = 100
@@ -136,4 +135,74 @@ export class EventOutput {
     if (this.#stream.writableLength === 0) this.#onRead()
     this.#stream.write(text, this.#onRead)
   }
+}
+
+interface Run {
+  readonly n: number
+  readonly index: number
+  count: number
+}
+
+/** Old events have to be forgotten when a program never writes a checkpoint. */
+const RUNS_MAX = 100_000
+
+/**
+ * Maps the numbers of events to the indexes of messages. Usually both rise by one, so a run of messages needs one
+ * entry.
+ */
+class IndexMap {
+  #runs: Run[] = []
+  /** The number of the last event that replaced the program's state. */
+  replacedN = 0
+
+  /** Records that event `n` replaces the program's state with the state after message `index`. */
+  replace(n: number, index: number): void {
+    this.replacedN = n
+    this.#runs = [{ n, index, count: 1 }]
+  }
+
+  /** Records that event `n` carries the message with this index. */
+  add(n: number, index: number): void {
+    const last = this.#runs.at(-1)
+    if (last !== undefined && last.n + last.count === n && last.index + last.count === index) last.count++
+    else this.#runs.push({ n, index, count: 1 })
+    if (this.#runs.length > RUNS_MAX) this.#runs.shift()
+  }
+
+  /** Returns the index of the last message up to event `n`, or 0 if there is none. */
+  upTo(n: number): number {
+    const run = this.#runs.findLast(run => run.n <= n)
+    return run === undefined ? 0 : run.index + Math.min(n - run.n, run.count - 1)
+  }
+
+  /** Forgets the events before `n`. */
+  forget(n: number): void {
+    const at = this.#runs.findLastIndex(run => run.n <= n)
+    if (at > 0) this.#runs.splice(0, at)
+  }
+}
+
+const NUMBERS_MAX = 100_000
+
+/**
+ * The numbers beyond 2^53 that a pipe has recently printed. In JSON, such a number looks like an exact integer
+ * (../json.ts). A program that writes back what it has read would otherwise change the one into the other.
+ */
+class PrintedNumbers {
+  /** Few pipes ever print such a number, and the cache allocates its full size at once. */
+  #digits: LRUCache<string, true> | undefined
+
+  /** Notes the fields of an event. If a number and an exact integer have the same digits, the later one counts. */
+  note(fields: object): void {
+    JSON.stringify(fields, (_key, value: unknown) => {
+      if (typeof value === 'bigint') return void this.#digits?.delete(String(value))
+      if (typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER) {
+        this.#digits ??= new LRUCache({ max: NUMBERS_MAX })
+        this.#digits.set(String(value), true)
+      }
+      return value
+    })
+  }
+
+  readonly has = (digits: string): boolean => this.#digits?.get(digits) === true
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Round } from '../../../src/protocol/congestion/controller.js'
-import { HeavyJitter } from '../../../src/protocol/congestion/heavy-jitter.js'
+import { HeavyJitter } from '../../../src/protocol/congestion/delay-controller.js'
 
 test.each<[string, Partial<Round>, number]>([
   ['a lasting backlog', {}, 16],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { HeartbeatStamps } from '../../../src/protocol/view/heartbeat-stamps.js'
+import { HeartbeatStamps } from '../../../src/protocol/view/heartbeats.js'
 import { encodeControl } from '../../../src/wire/control-codec.js'
 import { tutti } from '../../../src/wire/generated/control.js'
 import { groupTagOf } from '../../../src/wire/header.js'
