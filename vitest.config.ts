@@ -22,7 +22,7 @@ const entryPoints = (moduleOf: (bundled: string) => string) =>
       : { find: new RegExp(`^tutti${name.slice(1)}$`), replacement: at(moduleOf(entry.default)) },
   )
 const alias = entryPoints(isBuilt ? builtOf : sourceOf)
-if (isBuilt) alias.push({ find: /^(?:\.\.\/)+((?:src|bench)\/.*\.js)$/, replacement: at('./build/$1') })
+if (isBuilt) alias.push({ find: /^(?:\.\.\/)+((?:src|bench|campaigns)\/.*\.js)$/, replacement: at('./build/$1') })
 
 /**
  * Files with real sockets, processes or timers. They start after all simulations have ended, because a member that gets
@@ -84,7 +84,7 @@ const leftOut = filesLeftOut(at('.'), TAGS_LEFT_OUT)
 const everyStage = {
   tags: TAGS,
   // A test replaces an import of src/node.
-  server: { deps: { external: [/\/build\/(src(?!\/node)|bench)\//, /\/dist\/(src|bench|chunks)\//] } },
+  server: { deps: { external: [/\/build\/(src(?!\/node)|bench|campaigns)\//, /\/dist\/(src|bench|chunks)\//] } },
   // Simulations allocate much and keep little.
   execArgv: ['--max-semi-space-size=64', ...(FULL ? [] : LESS_OPTIMIZATION)],
   // Modules are loaded, and compiled, once a worker and not once a file: that is more than half of all time.

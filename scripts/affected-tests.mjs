@@ -11,6 +11,7 @@ const TESTED_ELSEWHERE = [
   [/\.md$|^docs\//, ['test/repo/docs']],
   [/^examples\//, ['test/system/examples']],
   [/^bench\//, ['test/repo/bench', 'test/system/namespaces']],
+  [/^campaigns\//, ['test/sim']],
   [/^proto\//, ['test/wire']],
   [/^scripts\/|^(package|tsconfig)[^/]*$/, ['test/system/package']],
   [/^src\/log-directory/, ['test/log']],

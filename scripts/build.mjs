@@ -6,7 +6,16 @@ import { entryPoints } from './entry-points.mjs'
 import { runNode } from './run-node.mjs'
 
 const STAMP = 'dist/.stamp'
-const INPUTS = ['src', 'bench', 'scripts', 'package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json']
+const INPUTS = [
+  'src',
+  'bench',
+  'campaigns',
+  'scripts',
+  'package.json',
+  'package-lock.json',
+  'tsconfig.json',
+  'tsconfig.build.json',
+]
 
 function filesAt(path) {
   if (!existsSync(path)) return []

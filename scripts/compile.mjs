@@ -46,8 +46,12 @@ const isTypeScript = path => path.endsWith('.ts') && !path.endsWith('.d.ts')
 const filesIn = folder => readdirSync(folder, { recursive: true }).map(name => join(folder, name))
 
 export async function compile() {
-  for (const folder of ['build/src', 'build/bench']) rmSync(folder, { recursive: true, force: true })
-  await Promise.all([bundle(), compileModules(['src', 'bench'].flatMap(filesIn).filter(isTypeScript)), compilePages()])
+  for (const folder of ['build/src', 'build/bench', 'build/campaigns']) rmSync(folder, { recursive: true, force: true })
+  await Promise.all([
+    bundle(),
+    compileModules(['src', 'bench', 'campaigns'].flatMap(filesIn).filter(isTypeScript)),
+    compilePages(),
+  ])
   cpSync('src/wire/generated', 'build/src/wire/generated', { recursive: true })
 }
 

@@ -1,8 +1,8 @@
 import fs from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
+import { replaceFile } from '../../campaigns/damage.js'
 import { DamagedLogs } from '../../src/log/damaged-logs.js'
 import { openDirectory } from '../../src/node/files/file-disk.js'
-import { replaceFile } from '../../src/sim/damage.js'
 import { fileHost, simHost } from './hosts.js'
 import { chunksOf, entry, Progress } from './log-suite.js'
 

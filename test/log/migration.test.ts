@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
+import { logFilesOf, replaceFile } from '../../campaigns/damage.js'
 import type { LogPort } from '../../src/base/ports.js'
 import { decodeFileHeader, GUARD, hasFormerName } from '../../src/log/segment.js'
-import { logFilesOf, replaceFile } from '../../src/sim/damage.js'
 import { FORMS } from '../contract/forms.js'
 import { Site } from '../contract/site.js'
 import { type SimHost, simHost, writeInFormat } from './hosts.js'

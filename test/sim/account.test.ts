@@ -1,12 +1,12 @@
 import { checkTrace, parseTrace, Simulation, type TraceLine } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
+import { lastFaultsOf } from '../../campaigns/last-faults.js'
+import { WORKLOAD_OF } from '../../campaigns/workloads/index.js'
+import { messageWorkload } from '../../campaigns/workloads/messages/campaign.js'
 import { WORKLOADS } from '../../src/cli/sim.js'
 import { FaultLog } from '../../src/sim/account/fault-log.js'
-import { lastFaultsOf } from '../../src/sim/account/last-faults.js'
 import { PacketLog } from '../../src/sim/account/packet-log.js'
 import { PacketNamer } from '../../src/sim/account/packet-namer.js'
-import { WORKLOAD_OF } from '../../src/sim/workloads/index.js'
-import { messageWorkload } from '../../src/sim/workloads/messages/campaign.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 
 allowWarnings(...FAULT_WARNINGS)

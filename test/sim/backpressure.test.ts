@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
-import { runWorkload } from '../../src/sim/workload.js'
-import { checkBackpressure } from '../../src/sim/workloads/backpressure/checkers.js'
+import { runWorkload } from '../../campaigns/workload.js'
+import { checkBackpressure } from '../../campaigns/workloads/backpressure/checkers.js'
 import {
   type ApiCall,
   type BackpressureHistory,
   failureOf,
   type Reception,
-} from '../../src/sim/workloads/backpressure/history.js'
-import { backpressureWorkload } from '../../src/sim/workloads/backpressure/run.js'
+} from '../../campaigns/workloads/backpressure/history.js'
+import { backpressureWorkload } from '../../campaigns/workloads/backpressure/run.js'
 
 const call: ApiCall = {
   member: 'b',

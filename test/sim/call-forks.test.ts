@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events'
 import { expect, test } from 'vitest'
-import { checkCalls } from '../../src/sim/workloads/calls/checkers.js'
-import { ForkTracker } from '../../src/sim/workloads/calls/forks.js'
+import { checkCalls } from '../../campaigns/workloads/calls/checkers.js'
+import { ForkTracker } from '../../campaigns/workloads/calls/forks.js'
 
 /** A history of replicas that begin in view 1 of the lineage `main`. */
 function history(hasServers = false) {

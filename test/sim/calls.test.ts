@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { runWorkload } from '../../src/sim/workload.js'
-import { type CallRecord, checkCalls } from '../../src/sim/workloads/calls/checkers.js'
-import { callsWorkload } from '../../src/sim/workloads/calls/run.js'
+import { runWorkload } from '../../campaigns/workload.js'
+import { type CallRecord, checkCalls } from '../../campaigns/workloads/calls/checkers.js'
+import { callsWorkload } from '../../campaigns/workloads/calls/run.js'
 
 const good: CallRecord = {
   request: 'q',

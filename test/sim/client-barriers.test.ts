@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
+import { judge } from '../../campaigns/cluster/checker.js'
+import { SimCluster } from '../../campaigns/cluster/cluster.js'
+import { drillBarriers } from '../../campaigns/cluster/drill.js'
+import type { ClusterOptions } from '../../campaigns/cluster/options.js'
+import { PROGRESS_CHECKERS } from '../../campaigns/cluster/progress.js'
 import { PacketLog } from '../../src/sim/account/packet-log.js'
-import { judge } from '../../src/sim/cluster/checker.js'
-import { SimCluster } from '../../src/sim/cluster/cluster.js'
-import { drillBarriers } from '../../src/sim/cluster/drill.js'
-import type { ClusterOptions } from '../../src/sim/cluster/options.js'
-import { PROGRESS_CHECKERS } from '../../src/sim/cluster/progress.js'
 import { THIS_RELEASE } from '../../src/sim/release.js'
 
 const CLIENTS = ['p', 'q', 'r']

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { SimCluster } from '../../src/sim/cluster/cluster.js'
-import type { ClusterOptions } from '../../src/sim/cluster/options.js'
+import { SimCluster } from '../../campaigns/cluster/cluster.js'
+import type { ClusterOptions } from '../../campaigns/cluster/options.js'
 import { SeededRandom } from '../../src/sim/random.js'
 import { exportBuild } from '../../src/sim/release.js'
 

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import { runWorkload } from '../../src/sim/workload.js'
-import { byzantineWorkload } from '../../src/sim/workloads/byzantine/run.js'
-import { callsWorkload } from '../../src/sim/workloads/calls/run.js'
-import { messageWorkload, replayOf } from '../../src/sim/workloads/messages/campaign.js'
-import { recoveryWorkload } from '../../src/sim/workloads/recovery/run.js'
-import { stateWorkload } from '../../src/sim/workloads/state/run.js'
-import { transactionsWorkload } from '../../src/sim/workloads/transactions/run.js'
+import { runWorkload } from '../../campaigns/workload.js'
+import { byzantineWorkload } from '../../campaigns/workloads/byzantine/run.js'
+import { callsWorkload } from '../../campaigns/workloads/calls/run.js'
+import { messageWorkload, replayOf } from '../../campaigns/workloads/messages/campaign.js'
+import { recoveryWorkload } from '../../campaigns/workloads/recovery/run.js'
+import { stateWorkload } from '../../campaigns/workloads/state/run.js'
+import { transactionsWorkload } from '../../campaigns/workloads/transactions/run.js'
 import { EVERY_CASE } from '../tier.js'
 
 const congested = true

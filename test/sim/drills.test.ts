@@ -1,13 +1,13 @@
 import { SeededRandom } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
-import { judge } from '../../src/sim/cluster/checker.js'
-import { SimCluster } from '../../src/sim/cluster/cluster.js'
-import { breakLink, FaultInjector } from '../../src/sim/cluster/faults.js'
-import { TROUBLES, timeWritesBeside } from '../../src/sim/cluster/laggard.js'
-import { LOCK_CHECKERS } from '../../src/sim/cluster/lock-auditor.js'
-import { type Move, Moves } from '../../src/sim/cluster/moves.js'
-import type { ClusterOptions } from '../../src/sim/cluster/options.js'
-import { LAGGARD_CHECKERS } from '../../src/sim/cluster/progress.js'
+import { judge } from '../../campaigns/cluster/checker.js'
+import { SimCluster } from '../../campaigns/cluster/cluster.js'
+import { breakLink, FaultInjector } from '../../campaigns/cluster/faults.js'
+import { TROUBLES, timeWritesBeside } from '../../campaigns/cluster/laggard.js'
+import { LOCK_CHECKERS } from '../../campaigns/cluster/lock-auditor.js'
+import { type Move, Moves } from '../../campaigns/cluster/moves.js'
+import type { ClusterOptions } from '../../campaigns/cluster/options.js'
+import { LAGGARD_CHECKERS } from '../../campaigns/cluster/progress.js'
 
 async function serversOf(seed: number, options: ClusterOptions) {
   const cluster = new SimCluster(

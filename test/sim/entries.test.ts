@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { WorkloadHistory } from '../../src/sim/cluster/history.js'
-import { runWorkload } from '../../src/sim/workload.js'
-import { checkEntries, ENTRY_CHECKERS } from '../../src/sim/workloads/entries/checkers.js'
+import { WorkloadHistory } from '../../campaigns/cluster/history.js'
+import { runWorkload } from '../../campaigns/workload.js'
+import { checkEntries, ENTRY_CHECKERS } from '../../campaigns/workloads/entries/checkers.js'
 import {
   ACCOUNT,
   COUNTER,
@@ -12,8 +12,8 @@ import {
   PRIVATE,
   REGISTER,
   type RegisterOp,
-} from '../../src/sim/workloads/entries/history.js'
-import { entriesWorkload } from '../../src/sim/workloads/entries/run.js'
+} from '../../campaigns/workloads/entries/history.js'
+import { entriesWorkload } from '../../campaigns/workloads/entries/run.js'
 
 type Line = readonly [process: string, observation: EntriesObservation]
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { judge } from '../../src/sim/cluster/checker.js'
-import { runWorkload } from '../../src/sim/workload.js'
-import { FEED_CHECKERS, FEED_EXCEPTIONS } from '../../src/sim/workloads/feed/checkers.js'
-import type { Consumer, FeedHistory, PublishCall } from '../../src/sim/workloads/feed/history.js'
-import { feedWorkload } from '../../src/sim/workloads/feed/run.js'
+import { judge } from '../../campaigns/cluster/checker.js'
+import { runWorkload } from '../../campaigns/workload.js'
+import { FEED_CHECKERS, FEED_EXCEPTIONS } from '../../campaigns/workloads/feed/checkers.js'
+import type { Consumer, FeedHistory, PublishCall } from '../../campaigns/workloads/feed/history.js'
+import { feedWorkload } from '../../campaigns/workloads/feed/run.js'
 import { byTier } from '../tier.js'
 
 /** Message n is published at n seconds, and has the index 10 * (n + 1). */

@@ -1,12 +1,12 @@
 // @module-tag slow
 
 import { expect, test } from 'vitest'
-import { runWorkload } from '../../src/sim/workload.js'
-import { messageWorkload } from '../../src/sim/workloads/messages/campaign.js'
-import { LARGE_GROUP_FAULT_KINDS } from '../../src/sim/workloads/messages/faults.js'
-import { scheduleOf } from '../../src/sim/workloads/messages/schedule.js'
-import { recoveryWorkload } from '../../src/sim/workloads/recovery/run.js'
-import { stateWorkload } from '../../src/sim/workloads/state/run.js'
+import { runWorkload } from '../../campaigns/workload.js'
+import { messageWorkload } from '../../campaigns/workloads/messages/campaign.js'
+import { LARGE_GROUP_FAULT_KINDS } from '../../campaigns/workloads/messages/faults.js'
+import { scheduleOf } from '../../campaigns/workloads/messages/schedule.js'
+import { recoveryWorkload } from '../../campaigns/workloads/recovery/run.js'
+import { stateWorkload } from '../../campaigns/workloads/state/run.js'
 import { EVERY_CASE, SOAK } from '../tier.js'
 
 const votersMax = 3

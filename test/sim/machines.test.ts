@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { judge } from '../../src/sim/cluster/checker.js'
-import { DISK_FAILURE } from '../../src/sim/cluster/faults.js'
-import { WorkloadHistory } from '../../src/sim/cluster/history.js'
-import { runWorkload } from '../../src/sim/workload.js'
-import { MACHINE_CHECKERS } from '../../src/sim/workloads/machines/checkers.js'
-import { machinesWorkload } from '../../src/sim/workloads/machines/run.js'
+import { judge } from '../../campaigns/cluster/checker.js'
+import { DISK_FAILURE } from '../../campaigns/cluster/faults.js'
+import { WorkloadHistory } from '../../campaigns/cluster/history.js'
+import { runWorkload } from '../../campaigns/workload.js'
+import { MACHINE_CHECKERS } from '../../campaigns/workloads/machines/checkers.js'
+import { machinesWorkload } from '../../campaigns/workloads/machines/run.js'
 
 const call = { kind: 'id', id: 'x', era: 0 }
 const returned = (result, more = {}) => ({ type: 'return', ...call, result, ...more })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import type { Fault } from '../../src/sim/workloads/messages/faults.js'
-import { runSchedule } from '../../src/sim/workloads/messages/run.js'
-import { type Schedule, scheduleOf } from '../../src/sim/workloads/messages/schedule.js'
+import type { Fault } from '../../campaigns/workloads/messages/faults.js'
+import { runSchedule } from '../../campaigns/workloads/messages/run.js'
+import { type Schedule, scheduleOf } from '../../campaigns/workloads/messages/schedule.js'
 
 /** a is the senior of two, and b is without it from 2 s to 5 s. */
 function scheduleWith(fault: Fault, leavesAtMs: number): Schedule {

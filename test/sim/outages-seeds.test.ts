@@ -1,10 +1,10 @@
 // @module-tag slow
 
 import { expect, test } from 'vitest'
+import { runWorkload } from '../../campaigns/workload.js'
+import { planOf } from '../../campaigns/workloads/outages/plan.js'
+import { outagesWorkload } from '../../campaigns/workloads/outages/run.js'
 import { SeededRandom } from '../../src/sim/random.js'
-import { runWorkload } from '../../src/sim/workload.js'
-import { planOf } from '../../src/sim/workloads/outages/plan.js'
-import { outagesWorkload } from '../../src/sim/workloads/outages/run.js'
 import { SOAK } from '../tier.js'
 
 const SEEDS = SOAK ? 20 : 1

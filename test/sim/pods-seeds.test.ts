@@ -1,9 +1,9 @@
 // @module-tag slow
 
 import { expect, test } from 'vitest'
-import { runWorkload } from '../../src/sim/workload.js'
-import { podsWorkload } from '../../src/sim/workloads/pods/run.js'
-import { stateWorkload } from '../../src/sim/workloads/state/run.js'
+import { runWorkload } from '../../campaigns/workload.js'
+import { podsWorkload } from '../../campaigns/workloads/pods/run.js'
+import { stateWorkload } from '../../campaigns/workloads/state/run.js'
 import { SOAK } from '../tier.js'
 
 const timeout = SOAK ? 600_000 : 120_000

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { judge } from '../../src/sim/cluster/checker.js'
-import { SimCluster } from '../../src/sim/cluster/cluster.js'
-import { PROGRESS_CHECKERS } from '../../src/sim/cluster/progress.js'
+import { judge } from '../../campaigns/cluster/checker.js'
+import { SimCluster } from '../../campaigns/cluster/cluster.js'
+import { PROGRESS_CHECKERS } from '../../campaigns/cluster/progress.js'
 
 const stallsOf = (confirmedMs: number[]) =>
   judge(PROGRESS_CHECKERS, [

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { runWorkload } from '../../src/sim/workload.js'
-import { checkRequests } from '../../src/sim/workloads/requests/checkers.js'
-import { requestsWorkload } from '../../src/sim/workloads/requests/run.js'
+import { runWorkload } from '../../campaigns/workload.js'
+import { checkRequests } from '../../campaigns/workloads/requests/checkers.js'
+import { requestsWorkload } from '../../campaigns/workloads/requests/run.js'
 
 const RUN = { process: 'b', pattern: 'x.*', topic: 'x.y', from: 'a', result: { reply: 'b 1' } }
 const TIMES = { atMs: 1_005, afterMs: 5, pausedMs: 0 }

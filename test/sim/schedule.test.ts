@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { ORDER_STEPS } from '../../src/sim/cluster/ambush.js'
-import { LINK_FAULT_KINDS } from '../../src/sim/congestion.js'
-import { ORDERS } from '../../src/sim/order-mix.js'
-import { FAULT_KINDS } from '../../src/sim/workloads/messages/faults.js'
-import { type Schedule, type ScheduledMessage, scheduleOf } from '../../src/sim/workloads/messages/schedule.js'
+import { ORDER_STEPS } from '../../campaigns/cluster/ambush.js'
+import { LINK_FAULT_KINDS } from '../../campaigns/congestion.js'
+import { ORDERS } from '../../campaigns/order-mix.js'
+import { FAULT_KINDS } from '../../campaigns/workloads/messages/faults.js'
+import { type Schedule, type ScheduledMessage, scheduleOf } from '../../campaigns/workloads/messages/schedule.js'
 
 const seeds = Array.from({ length: 200 }, (_, seed) => seed)
 const schedules = seeds.map(seed => scheduleOf(seed, { orders: ORDERS }))

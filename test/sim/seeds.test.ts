@@ -1,9 +1,9 @@
 // @module-tag slow
 
 import { expect, it } from 'vitest'
-import { replayOf, runCampaign } from '../../src/sim/workloads/messages/campaign.js'
-import type { Run } from '../../src/sim/workloads/messages/run.js'
-import type { ScheduleOptions } from '../../src/sim/workloads/messages/schedule.js'
+import { replayOf, runCampaign } from '../../campaigns/workloads/messages/campaign.js'
+import type { Run } from '../../campaigns/workloads/messages/run.js'
+import type { ScheduleOptions } from '../../campaigns/workloads/messages/schedule.js'
 import { SOAK } from '../tier.js'
 
 /** Number of seeds for the default shape, and for each size of small groups. `npm run soak -- seeds` runs more. */

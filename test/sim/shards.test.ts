@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { runWorkload } from '../../src/sim/workload.js'
-import { checkShards, SHARD_CHECKERS } from '../../src/sim/workloads/shards/checkers.js'
-import { LOCK, ShardsHistory, type ShardsObservation } from '../../src/sim/workloads/shards/history.js'
-import { shardsWorkload } from '../../src/sim/workloads/shards/run.js'
+import { runWorkload } from '../../campaigns/workload.js'
+import { checkShards, SHARD_CHECKERS } from '../../campaigns/workloads/shards/checkers.js'
+import { LOCK, ShardsHistory, type ShardsObservation } from '../../campaigns/workloads/shards/history.js'
+import { shardsWorkload } from '../../campaigns/workloads/shards/run.js'
 
 type Line = readonly [process: string, observation: ShardsObservation]
 type Seen = Extract<ShardsObservation, { type: 'view' }>

@@ -1,8 +1,8 @@
 // @module-tag slow
 
 import { expect, test } from 'vitest'
-import { runWorkload } from '../../src/sim/workload.js'
-import { stateWorkload } from '../../src/sim/workloads/state/run.js'
+import { runWorkload } from '../../campaigns/workload.js'
+import { stateWorkload } from '../../campaigns/workloads/state/run.js'
 import { SOAK } from '../tier.js'
 
 const SEEDS = SOAK ? 64 : 20

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { judge } from '../../src/sim/cluster/checker.js'
-import { runWorkload } from '../../src/sim/workload.js'
-import { STEADY_CHECKERS } from '../../src/sim/workloads/steady/checkers.js'
-import { steadyWorkload } from '../../src/sim/workloads/steady/run.js'
+import { judge } from '../../campaigns/cluster/checker.js'
+import { runWorkload } from '../../campaigns/workload.js'
+import { STEADY_CHECKERS } from '../../campaigns/workloads/steady/checkers.js'
+import { steadyWorkload } from '../../campaigns/workloads/steady/run.js'
 import { byTier, casesByTier } from '../tier.js'
 
 const timeout = 600_000

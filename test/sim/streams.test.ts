@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { runWorkload } from '../../src/sim/workload.js'
-import { checkStreams } from '../../src/sim/workloads/streams/checkers.js'
-import type { StreamReading, StreamReceipt, StreamRecord } from '../../src/sim/workloads/streams/history.js'
-import { streamsWorkload } from '../../src/sim/workloads/streams/run.js'
+import { runWorkload } from '../../campaigns/workload.js'
+import { checkStreams } from '../../campaigns/workloads/streams/checkers.js'
+import type { StreamReading, StreamReceipt, StreamRecord } from '../../campaigns/workloads/streams/history.js'
+import { streamsWorkload } from '../../campaigns/workloads/streams/run.js'
 
 const reading: StreamReading = {
   member: 'b',

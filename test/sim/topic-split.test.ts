@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { watchSplit } from '../../src/sim/workloads/topics/split.js'
+import { watchSplit } from '../../campaigns/workloads/topics/split.js'
 
 test("only the abandoned view is excused, so a gap after it or after 'missed' still counts", () => {
   const [trace, receipts] = [[], []]

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
+import { runWorkload } from '../../campaigns/workload.js'
+import { checkTopics } from '../../campaigns/workloads/topics/checkers.js'
+import type { ProcessRecord, SubscriptionRecord, TopicCall, Yield } from '../../campaigns/workloads/topics/history.js'
+import { outcomeOf } from '../../campaigns/workloads/topics/history.js'
+import { topicsWorkload } from '../../campaigns/workloads/topics/run.js'
+import { watchSplit } from '../../campaigns/workloads/topics/split.js'
 import type { TraceLine } from '../../src/sim/trace.js'
-import { runWorkload } from '../../src/sim/workload.js'
-import { checkTopics } from '../../src/sim/workloads/topics/checkers.js'
-import type { ProcessRecord, SubscriptionRecord, TopicCall, Yield } from '../../src/sim/workloads/topics/history.js'
-import { outcomeOf } from '../../src/sim/workloads/topics/history.js'
-import { topicsWorkload } from '../../src/sim/workloads/topics/run.js'
-import { watchSplit } from '../../src/sim/workloads/topics/split.js'
 
 /** a retains 0 and 1 on x and 2 on y, clears y, and publishes 4. Then b subscribes, and a publishes 5 and 6. */
 function history() {

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test, vi } from 'vitest'
+import { Liar } from '../../../campaigns/workloads/byzantine/liar.js'
 import { skippedPrimaries } from '../../../src/protocol/byzantine/consensus/pacemaker.js'
 import { STATUS } from '../../../src/protocol/byzantine/messages.js'
-import { Liar } from '../../../src/sim/workloads/byzantine/liar.js'
 import { ByzantineWorld } from '../../setup/byzantine-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 import { batchOf, Council } from './council.js'

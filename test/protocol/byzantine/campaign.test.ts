@@ -1,12 +1,7 @@
 import { expect, test } from 'vitest'
-import { runWorkload } from '../../../src/sim/workload.js'
-import {
-  checkByzantine,
-  checkProgress,
-  checkSnapshots,
-  type HonestLife,
-} from '../../../src/sim/workloads/byzantine/checkers.js'
-import { byzantineWorkload } from '../../../src/sim/workloads/byzantine/run.js'
+import { runWorkload } from '../../../campaigns/workload.js'
+import { byzantineWorkload } from '../../../campaigns/workloads/byzantine/run.js'
+import { checkByzantine, checkProgress, checkSnapshots, type HonestLife } from '../../../src/sim/byzantine/checkers.js'
 import { batchOf, Council } from './council.js'
 
 test('the guarantees hold, and equal seeds give equal runs', { tags: 'slow' }, async () => {

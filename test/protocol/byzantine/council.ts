@@ -12,7 +12,7 @@ import type {
 } from '../../../src/protocol/byzantine/messages.js'
 import { digestOf, Roster } from '../../../src/protocol/byzantine/roster.js'
 import { batchDigest, StatementSigner } from '../../../src/protocol/byzantine/statements.js'
-import { SimSignatures } from '../../../src/sim/workloads/byzantine/signatures.js'
+import { SimSignatures } from '../../../src/sim/byzantine/signatures.js'
 
 export const HEIGHT = 5
 export const SETTINGS = { group: 'g', messageBytesMax: 1_024, checkpointBytes: 65_536, hasState: false, hasLog: false }

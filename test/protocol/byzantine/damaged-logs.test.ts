@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { DAMAGES, logFilesOf, replaceFile } from '../../../src/sim/damage.js'
+import { DAMAGES, logFilesOf, replaceFile } from '../../../campaigns/damage.js'
 import { ByzantineWorld, members } from '../../setup/byzantine-world.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 

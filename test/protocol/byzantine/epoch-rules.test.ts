@@ -1,5 +1,6 @@
 // The rules of a change of epochs, one at a time. The test holds every key.
 import { expect, test, vi } from 'vitest'
+import { tamperedCopiesOf } from '../../../campaigns/workloads/byzantine/liar.js'
 import { ClaimPool } from '../../../src/protocol/byzantine/consensus/claim-pool.js'
 import { Approvals } from '../../../src/protocol/byzantine/epochs/approvals.js'
 import { EpochDiscovery } from '../../../src/protocol/byzantine/epochs/epoch-discovery.js'
@@ -12,8 +13,7 @@ import { StatementSigner } from '../../../src/protocol/byzantine/statements.js'
 import { ByzantineJournal } from '../../../src/protocol/byzantine/storage/journal.js'
 import { Ledger } from '../../../src/protocol/byzantine/storage/ledger.js'
 import { StateTable } from '../../../src/services/byzantine/state-table.js'
-import { tamperedCopiesOf } from '../../../src/sim/workloads/byzantine/liar.js'
-import { SimSignatures } from '../../../src/sim/workloads/byzantine/signatures.js'
+import { SimSignatures } from '../../../src/sim/byzantine/signatures.js'
 import { SETTINGS } from './council.js'
 
 const LINEAGE = '0123456789abcdef'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { checkTransactions } from '../../../src/sim/workloads/transactions/checkers.js'
-import type { Event } from '../../../src/sim/workloads/transactions/history.js'
+import { checkTransactions } from '../../../campaigns/workloads/transactions/checkers.js'
+import type { Event } from '../../../campaigns/workloads/transactions/history.js'
 
 const PREPARED = 'a held, a yes, b held, b yes'
 

@@ -1,11 +1,11 @@
 import type { JoinOptions } from 'tutti'
 import { expect, test } from 'vitest'
+import { runWorkload } from '../../../campaigns/workload.js'
+import { Bank } from '../../../campaigns/workloads/transactions/bank.js'
+import { checkTransactions } from '../../../campaigns/workloads/transactions/checkers.js'
+import type { Event } from '../../../campaigns/workloads/transactions/history.js'
+import { transactionsWorkload } from '../../../campaigns/workloads/transactions/run.js'
 import { PROTOCOLS, type Protocol } from '../../../src/protocol/commit/decision.js'
-import { runWorkload } from '../../../src/sim/workload.js'
-import { Bank } from '../../../src/sim/workloads/transactions/bank.js'
-import { checkTransactions } from '../../../src/sim/workloads/transactions/checkers.js'
-import type { Event } from '../../../src/sim/workloads/transactions/history.js'
-import { transactionsWorkload } from '../../../src/sim/workloads/transactions/run.js'
 import { SOAK } from '../../tier.js'
 
 const LOGS: JoinOptions = { log: { dir: 'log', sync: 'never' } }

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { median } from '../../../bench/harness/figures.js'
 import { LINK_SCENARIOS } from '../../../bench/links/scenarios.js'
 import { simulateLinks } from '../../../bench/links/simulated.js'
-import { ORDERS } from '../../../src/sim/order-mix.js'
+import { ORDERS } from '../../../campaigns/order-mix.js'
 import { EVERY_CASE } from '../../tier.js'
 
 describe.each([undefined, 3])('among ten members with votersMax %s', votersMax => {

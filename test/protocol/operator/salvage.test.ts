@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
+import { logFilesOf, replaceFile } from '../../../campaigns/damage.js'
 import { reform } from '../../../src/log/reform.js'
 import { salvage } from '../../../src/log/salvage.js'
-import { logFilesOf, replaceFile } from '../../../src/sim/damage.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { LoggedWorld } from '../../setup/logged-world.js'
 

@@ -1,7 +1,7 @@
 import type { TuttiError } from 'tutti'
 import { beforeAll, describe, expect, test } from 'vitest'
+import { DAMAGES, damageFile, logFilesOf, replaceFile } from '../../../campaigns/damage.js'
 import { summarize } from '../../../src/log/summary.js'
-import { DAMAGES, damageFile, logFilesOf, replaceFile } from '../../../src/sim/damage.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { type Application, votersIn } from '../../setup/logged-world.js'
 import { EVERY_CASE } from '../../tier.js'

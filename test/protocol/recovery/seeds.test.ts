@@ -1,8 +1,8 @@
 // @module-tag slow
 
 import { expect, test } from 'vitest'
-import { runWorkload } from '../../../src/sim/workload.js'
-import { recoveryWorkload } from '../../../src/sim/workloads/recovery/run.js'
+import { runWorkload } from '../../../campaigns/workload.js'
+import { recoveryWorkload } from '../../../campaigns/workloads/recovery/run.js'
 import { EVERY_CASE } from '../../tier.js'
 
 /** `npm run soak -- seeds:recovery` runs more. */

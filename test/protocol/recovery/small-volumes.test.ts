@@ -1,6 +1,6 @@
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
-import { damageFile, logFilesOf, replaceFile } from '../../../src/sim/damage.js'
+import { damageFile, logFilesOf, replaceFile } from '../../../campaigns/damage.js'
 import { ByzantineWorld } from '../../setup/byzantine-world.js'
 import { ServedWorld } from '../../setup/served-world.js'
 

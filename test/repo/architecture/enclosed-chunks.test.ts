@@ -13,6 +13,6 @@ test('each chunk with exports has its code in a function, where V8 recognizes co
 })
 
 test('no module exports a variable, whose changes other chunks would not see', () => {
-  const sources = ['src', 'bench'].flatMap(folder => textsIn(folder, '.ts'))
+  const sources = ['src', 'bench', 'campaigns'].flatMap(folder => textsIn(folder, '.ts'))
   expect(sources.filter(([, text]) => /^export (let|var) /m.test(text)).map(([name]) => name)).toEqual([])
 })

@@ -26,7 +26,10 @@ const TREE = {
   'protocol/multicast/b': [],
   'log/block': ['node:zlib', 'node:fs', 'pino', './scan.js'],
   'log/scan': ['./block.js'],
-  'cli/main': ['tutti'],
+  'cli/main': ['tutti', '../../campaigns/a.js'],
+  'sim/a': ['../../campaigns/b.js'],
+  '../campaigns/a': ['../src/sim/a.js', '../src/protocol/multicast/b.js'],
+  '../campaigns/b': [],
   'unknown/a': ['node:fs'],
 }
 
@@ -45,10 +48,12 @@ test('the import rules find each kind of violation', () => {
   const violations: { rule: { name: string }; from: string }[] = JSON.parse(stdout).summary.violations
   expect(violations.map(({ rule, from }) => `${rule.name} ${from}`).sort()).toEqual([
     'cycle src/log/block.ts',
+    'layer-campaigns campaigns/a.ts',
     'layer-log src/log/block.ts',
     'layer-log src/log/block.ts',
     'layer-runtime src/runtime/a.ts',
     'layer-services src/services/a.ts',
+    'layer-sim src/sim/a.ts',
     'membership-leases src/protocol/membership/leases/pledges.ts',
     'multicast-sibling src/protocol/multicast/a.ts',
     'orphan src/unknown/a.ts',

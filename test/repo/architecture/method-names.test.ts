@@ -6,7 +6,7 @@ import { afterAll, describe, expect, test } from 'vitest'
 
 /** The rules for the names of methods, which CONTRIBUTING.md explains. */
 
-const src = join(import.meta.dirname, '../../../src')
+const root = join(import.meta.dirname, '../../..')
 const api = new API()
 afterAll(() => api.close())
 const parse = (text: string) => api.createSourceFile('file.ts', text).sourceFile
@@ -33,9 +33,10 @@ type Method = ReturnType<typeof methodsOf>[number]
 
 const methodsIn = (text: string) => nodesOf(parse(text)).filter(ts.isClassLikeDeclaration).flatMap(methodsOf)
 const labelOf = ({ owner, name }: Method) => `${owner.name?.text}.${name}`
-const methods = readdirSync(src, { recursive: true, encoding: 'utf8' })
+const methods = ['src', 'campaigns']
+  .flatMap(folder => readdirSync(join(root, folder), { recursive: true }).map(name => `${folder}/${name}`))
   .filter(path => path.endsWith('.ts') && !path.includes('generated'))
-  .flatMap(path => methodsIn(readFileSync(join(src, path), 'utf8')))
+  .flatMap(path => methodsIn(readFileSync(join(root, path), 'utf8')))
 
 describe('a question changes nothing', () => {
   const QUESTION = /^#?(is|are|was|has|may|can)[A-Z]/

@@ -13,6 +13,8 @@ function filesUnder(path: string): string[] {
   return readdirSync(join(root, path)).flatMap(name => filesUnder(`${path}/${name}`))
 }
 
+const SOURCES = ['src', 'campaigns'].flatMap(filesUnder)
+
 /** Layers that may use clocks, timers and randomness. All others receive them as inputs. */
 const CLOCK_LAYERS = /^src\/(node|sim|cli|recipes|integrations|index)[/.]/
 const CLOCKS = /\b(Date|performance|Math\.random|setTimeout|setInterval|setImmediate|process)\b\s*[.(]/
@@ -28,7 +30,7 @@ test('only ports use clocks, timers and randomness', () => {
 })
 
 test('one function emits all process warnings, so that no warning bypasses the logger by accident', () => {
-  const emitters = filesUnder('src').filter(path => /process\.emitWarning\b(?!`)/.test(textOf(path)))
+  const emitters = SOURCES.filter(path => /process\.emitWarning\b(?!`)/.test(textOf(path)))
   expect(emitters).toEqual(['src/base/process-warning.ts'])
 })
 
@@ -36,7 +38,18 @@ test('no file has open tasks, focused tests or silenced checks', () => {
   const open =
     /\b(TODO|FIXME|XXX)\b|@ts-ignore|@ts-expect-error|biome-ignore(?! format)|\b(it|test|describe)\.(only|todo)\b/
   const topLevel = readdirSync(root).filter(name => /\.(md|txt|ts|mjs)$/.test(name))
-  const files = ['src', 'test', 'bench', 'examples', 'scripts', 'proto', 'docs', '.ci', ...topLevel].flatMap(filesUnder)
+  const files = [
+    'src',
+    'test',
+    'bench',
+    'campaigns',
+    'examples',
+    'scripts',
+    'proto',
+    'docs',
+    '.ci',
+    ...topLevel,
+  ].flatMap(filesUnder)
   const isOpen = (text: string) => !text.includes('\0') && open.test(text)
   expect(files.filter(path => isOpen(textOf(path)))).toEqual(['test/repo/architecture/tidy.test.ts'])
 })
@@ -54,7 +67,7 @@ const PRIVATE_CLASS = /(?<=^(?:abstract )?class )\w+/gm
 
 test('no two exported types or classes have the same name', () => {
   const places = new Map<string, string[]>()
-  for (const path of ['src', 'bench'].flatMap(filesUnder).filter(path => /\.(ts|m?js)$/.test(path))) {
+  for (const path of ['src', 'bench', 'campaigns'].flatMap(filesUnder).filter(path => /\.(ts|m?js)$/.test(path))) {
     const text = textOf(path)
     const names = [EXPORTED_TYPE, PRIVATE_CLASS].flatMap(pattern => text.match(pattern) ?? [])
     for (const name of names) places.set(name, [...(places.get(name) ?? []), path])
@@ -67,7 +80,7 @@ test('no two exported types or classes have the same name', () => {
 const hasLongComment = (line: string) => line.length > 120 && /^\s*(\/\/|\/\*|\*)|\s\/[/*]+ /.test(line)
 
 test('no comment in the source exceeds 120 columns', () => {
-  const long = filesUnder('src').flatMap(path =>
+  const long = SOURCES.flatMap(path =>
     textOf(path)
       .split('\n')
       .flatMap((line, i) => (hasLongComment(line) ? `${path}:${i + 1}` : [])),
@@ -80,10 +93,10 @@ test('no comment in the source exceeds 120 columns', () => {
 const FILE_NAME = /(?<![\w./-])[\w/-]+\.ts\b/g
 
 test('each file that the source names exists', () => {
-  const files = ['src', 'test', 'bench'].flatMap(filesUnder)
+  const files = ['src', 'test', 'bench', 'campaigns'].flatMap(filesUnder)
   const missingIn = (text: string) =>
     (text.match(FILE_NAME) ?? []).filter(name => !files.some(path => `/${path}`.endsWith(`/${name}`)))
-  expect(filesUnder('src').flatMap(path => missingIn(textOf(path)).map(name => `${path}: ${name}`))).toEqual([])
+  expect(SOURCES.flatMap(path => missingIn(textOf(path)).map(name => `${path}: ${name}`))).toEqual([])
   expect(missingIn('// See engine/engine.ts and view/engine.ts.')).toEqual(['view/engine.ts'])
 })
 

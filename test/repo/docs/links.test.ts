@@ -67,8 +67,11 @@ test('paths in the documents, and pages that the source cites, exist', () => {
       (textOf(path).match(cited) ?? []).filter(to => !existsSync(join(root, to))).map(to => `${path}: ${to}`),
     )
   expect([
-    ...missing(documents, /(?<=`|`node )(src|test|bench)\/[a-z\d./-]+(?=[` ])/g),
-    ...missing(filesIn('src', /\.ts$/), /\bdocs\/[\w./-]+\.md/g),
+    ...missing(documents, /(?<=`|`node )(src|test|bench|campaigns)\/[a-z\d./-]+(?=[` ])/g),
+    ...missing(
+      ['src', 'campaigns'].flatMap(folder => filesIn(folder, /\.ts$/)),
+      /\bdocs\/[\w./-]+\.md/g,
+    ),
   ]).toEqual([])
 })
 

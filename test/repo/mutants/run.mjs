@@ -23,6 +23,7 @@ const root = join(import.meta.dirname, '../../..')
 const COPIED = [
   'src',
   'bench',
+  'campaigns',
   'scripts',
   'dist',
   'build',

@@ -38,6 +38,7 @@ test.each([
   ['src/services/transactions/caller.ts', 'test/protocol/commit/transactions.test.ts'],
   ['src/protocol/membership/choice.ts', 'test/protocol/scenarios/decision.test.ts'],
   ['test/protocol/adversary/explore.ts', 'test/protocol/adversary/every-crash.test.ts'],
+  ['campaigns/workloads/state/run.ts', 'test/sim/state-seeds.test.ts'],
   ['examples/production/server.mjs', 'test/system/examples/production.test.ts'],
   ['README.md', 'test/repo/docs/snippets.test.ts'],
 ])('after a change of %s, `npm run check` runs all of %s', (changed, expected) => {

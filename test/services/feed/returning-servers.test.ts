@@ -1,6 +1,6 @@
 import { TopicBus } from 'tutti/bus'
 import { describe, expect, test } from 'vitest'
-import { damageFile } from '../../../src/sim/damage.js'
+import { damageFile } from '../../../campaigns/damage.js'
 import { hasRelease, importRelease } from '../../compat/release.js'
 import { allowWarnings, FAULT_WARNINGS, warningsOf } from '../../warnings/warnings.js'
 import { FeedWorld, range, read } from './feed-world.js'

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
+import { isDiskFailure, isRefusalOfLeaver } from '../../../campaigns/cluster/faults.js'
+import type { HostProcess } from '../../../campaigns/cluster/process.js'
+import { isExcused } from '../../../campaigns/workloads/byzantine/host.js'
 import { TuttiError } from '../../../src/base/errors.js'
-import { isDiskFailure, isRefusalOfLeaver } from '../../../src/sim/cluster/faults.js'
-import type { HostProcess } from '../../../src/sim/cluster/process.js'
-import { isExcused } from '../../../src/sim/workloads/byzantine/host.js'
 
 const FAILED = new TuttiError('ERR_TUTTI_LOG', 'EIO: simulated')
 const FULL = new TuttiError('ERR_TUTTI_LOG', 'ENOSPC: simulated')

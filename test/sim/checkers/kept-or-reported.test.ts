@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { judge } from '../../../src/sim/cluster/checker.js'
-import { LOSS_CHECKERS, type LossHistory } from '../../../src/sim/cluster/loss-auditor.js'
+import { judge } from '../../../campaigns/cluster/checker.js'
+import { LOSS_CHECKERS, type LossHistory } from '../../../campaigns/cluster/loss-auditor.js'
 
 const NOTHING = { confirmed: [], final: [], clientChanges: [], clientCopies: [], beginnings: [], reports: [] }
 const versionOf = (epoch: string, count: number) => ({ epochs: [[epoch, 0] as const], count })

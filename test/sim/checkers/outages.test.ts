@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest'
-import { EXCEPTIONS, type OutageException } from '../../../src/sim/workloads/outages/checkers/checker.js'
-import { checkOutages, OUTAGE_CHECKERS } from '../../../src/sim/workloads/outages/checkers/index.js'
-import { waitsRightly } from '../../../src/sim/workloads/outages/checkers/recovery.js'
+import { EXCEPTIONS, type OutageException } from '../../../campaigns/workloads/outages/checkers/checker.js'
+import { checkOutages, OUTAGE_CHECKERS } from '../../../campaigns/workloads/outages/checkers/index.js'
+import { waitsRightly } from '../../../campaigns/workloads/outages/checkers/recovery.js'
 import {
   type HostRole,
   OutageHistory,
   type OutageObservation,
   type OutageOperation,
   type OutageScope,
-} from '../../../src/sim/workloads/outages/history.js'
-import { type Ruling, rule } from '../../../src/sim/workloads/outages/oracle.js'
+} from '../../../campaigns/workloads/outages/history.js'
+import { type Ruling, rule } from '../../../campaigns/workloads/outages/oracle.js'
 
 /** Observations of one process at one moment, or milliseconds that pass. A process is named by its host and a number. */
 type Step = readonly [process: string, ...OutageObservation[]] | number

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
-import { judge } from '../../../src/sim/cluster/checker.js'
-import { FOUNDING_CHECKERS, type Search } from '../../../src/sim/cluster/founding-auditor.js'
-import { POD_CHECKERS, SORTED_OUT_MS, TURN_MS } from '../../../src/sim/workloads/pods/checkers.js'
-import type { JudgedPods } from '../../../src/sim/workloads/pods/history.js'
+import { judge } from '../../../campaigns/cluster/checker.js'
+import { FOUNDING_CHECKERS, type Search } from '../../../campaigns/cluster/founding-auditor.js'
+import { POD_CHECKERS, SORTED_OUT_MS, TURN_MS } from '../../../campaigns/workloads/pods/checkers.js'
+import type { JudgedPods } from '../../../campaigns/workloads/pods/history.js'
 
 describe('no-second-group', () => {
   const broken = (search: Partial<Search>) =>

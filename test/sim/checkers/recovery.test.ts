@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { checkRecovery, type Holding, type ReceivedLine } from '../../../src/sim/workloads/recovery/checkers.js'
-import { checkReplayFlags, type FlaggedDelivery } from '../../../src/sim/workloads/recovery/replay-flags.js'
+import { checkRecovery, type Holding, type ReceivedLine } from '../../../campaigns/workloads/recovery/checkers.js'
+import { checkReplayFlags, type FlaggedDelivery } from '../../../campaigns/workloads/recovery/replay-flags.js'
 
 const line = (index: number, text: string, from = 'a'): ReceivedLine => ({ index, from, text })
 const GOOD: Holding = { name: 'a', lines: [line(1, 'x'), line(2, 'y')], entries: [['key', 1]] }

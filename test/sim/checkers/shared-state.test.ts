@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
-import { DISK_FAILURE } from '../../../src/sim/cluster/faults.js'
-import { EXCEPTIONS, type StateException } from '../../../src/sim/workloads/state/checkers/checker.js'
-import { checkHistory, STATE_CHECKERS } from '../../../src/sim/workloads/state/checkers/index.js'
+import { DISK_FAILURE } from '../../../campaigns/cluster/faults.js'
+import { EXCEPTIONS, type StateException } from '../../../campaigns/workloads/state/checkers/checker.js'
+import { checkHistory, STATE_CHECKERS } from '../../../campaigns/workloads/state/checkers/index.js'
 import {
   StateHistory,
   type StateObservation,
   type StateOperation,
   type StateRecord,
   type StateScope,
-} from '../../../src/sim/workloads/state/history.js'
+} from '../../../campaigns/workloads/state/history.js'
 
 /** Observations of one process at one moment, or milliseconds that pass. */
 type Step = readonly [process: string, ...StateObservation[]] | number

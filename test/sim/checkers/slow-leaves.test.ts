@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
+import { SimCluster } from '../../../campaigns/cluster/cluster.js'
+import { isSlowLeave } from '../../../campaigns/cluster/faults.js'
 import { TuttiError } from '../../../src/base/errors.js'
-import { SimCluster } from '../../../src/sim/cluster/cluster.js'
-import { isSlowLeave } from '../../../src/sim/cluster/faults.js'
 
 test.each([true, false])('leave may time out only during congestion; the seed is congested: %s', congested => {
   const cluster = new SimCluster(1, { congested }, { group: 'app', hosts: ['a', 'b'], run: () => ({}) })

@@ -1,4 +1,4 @@
-import type { Damage } from '../../../src/sim/damage.js'
+import type { Damage } from '../../../campaigns/damage.js'
 import { type Layout, membersOn } from './layout.js'
 
 export type Verdict = 'accept' | 'drop' | 'reject'

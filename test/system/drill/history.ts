@@ -1,4 +1,4 @@
-import { type Recorded, WorkloadHistory } from '../../../src/sim/cluster/history.js'
+import { type Recorded, WorkloadHistory } from '../../../campaigns/cluster/history.js'
 import type { TraceLine } from '../../../src/sim/trace.js'
 import type { Fault } from './fault.js'
 import type { Layout } from './layout.js'

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
+import { DAMAGES } from '../../../campaigns/damage.js'
 import { isLogFile } from '../../../src/log/segment.js'
-import { DAMAGES } from '../../../src/sim/damage.js'
 import { RECOVERY_MS } from './checkers/progress.js'
 import type { Fault } from './fault.js'
 import { membersOn } from './layout.js'

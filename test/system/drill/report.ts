@@ -1,6 +1,6 @@
+import type { Judgement } from '../../../campaigns/cluster/checker.js'
+import { describe } from '../../../campaigns/cluster/history.js'
 import type { Violation } from '../../../src/sim/checkers/index.js'
-import type { Judgement } from '../../../src/sim/cluster/checker.js'
-import { describe } from '../../../src/sim/cluster/history.js'
 import type { DrillHistory, Entry } from './history.js'
 import type { Schedule } from './schedule.js'
 

@@ -32,7 +32,7 @@ test('an import of tutti loads a few files, without the code of what the program
   expect(files.length).toBeLessThan(20)
   expect(sources).toContain('src/group/group.ts')
   const optional =
-    /^(bench|src\/(byzantine\/engine|services\/byzantine|wire\/generated\/byzantine|sim|cli|integrations|recipes))/
+    /^(bench|campaigns|src\/(byzantine\/engine|services\/byzantine|wire\/generated\/byzantine|sim|cli|integrations|recipes))/
   expect(sources.filter(path => optional.test(path))).toEqual([])
 })
 

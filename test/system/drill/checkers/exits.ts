@@ -1,4 +1,4 @@
-import { at, type Finding } from '../../../../src/sim/cluster/checker.js'
+import { at, type Finding } from '../../../../campaigns/cluster/checker.js'
 import type { DrillHistory } from '../history.js'
 
 /** No fault of the drill is a reason for a process to end by itself. Its restart could hide that it was stuck. */

@@ -1,4 +1,4 @@
-import { type Judgement, judge } from '../../../../src/sim/cluster/checker.js'
+import { type Judgement, judge } from '../../../../campaigns/cluster/checker.js'
 import type { DrillHistory } from '../history.js'
 import { noExit } from './exits.js'
 import { noLostEvent, oneSequence } from './feed.js'

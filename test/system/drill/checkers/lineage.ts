@@ -1,4 +1,4 @@
-import { at, type Finding } from '../../../../src/sim/cluster/checker.js'
+import { at, type Finding } from '../../../../campaigns/cluster/checker.js'
 import { rejects } from '../fault.js'
 import type { DrillHistory, TracedEvent } from '../history.js'
 

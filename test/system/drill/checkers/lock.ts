@@ -1,4 +1,4 @@
-import { type Leases, oneHolderOf, risingTokensOf } from '../../../../src/sim/cluster/leases.js'
+import { type Leases, oneHolderOf, risingTokensOf } from '../../../../campaigns/cluster/leases.js'
 import type { DrillHistory, Entry } from '../history.js'
 
 type Grant = Omit<Entry<'grant'>, 'token'> & { readonly token: bigint }

@@ -1,4 +1,4 @@
-import { at, type Finding } from '../../../../src/sim/cluster/checker.js'
+import { at, type Finding } from '../../../../campaigns/cluster/checker.js'
 import type { DrillHistory, Entry } from '../history.js'
 
 /** A write, a read after `sync` and the holder of the lock all see each write that was confirmed before their call. */

@@ -1,4 +1,4 @@
-import { at, type Finding } from '../../../../src/sim/cluster/checker.js'
+import { at, type Finding } from '../../../../campaigns/cluster/checker.js'
 import { type DrillHistory, type Entry, memberOf } from '../history.js'
 import { OPENING_BALANCE } from '../programs/money.mjs'
 

@@ -1,4 +1,4 @@
-import { at, type Finding } from '../../../../src/sim/cluster/checker.js'
+import { at, type Finding } from '../../../../campaigns/cluster/checker.js'
 import { troubledBy } from '../fault.js'
 import { type DrillHistory, memberOf } from '../history.js'
 import { isDedicated, membersOn, serversOf } from '../layout.js'

@@ -1,6 +1,6 @@
+import type { Finding } from '../../../../campaigns/cluster/checker.js'
 import { type History, historyOf } from '../../../../src/sim/checkers/history.js'
 import { type Checker, checkers } from '../../../../src/sim/checkers/index.js'
-import type { Finding } from '../../../../src/sim/cluster/checker.js'
 import type { TraceLine } from '../../../../src/sim/trace.js'
 import type { DrillHistory } from '../history.js'
 import { excuseOf, hasWarned } from './lineage.js'
