@@ -1,5 +1,5 @@
 import { TuttiError } from 'tutti'
-import { originOf } from '../integrations/bus/origin.js'
+import { originOf } from '../recipes/bus/origin.js'
 
 const DAY = String.raw`(?<day>\d{4}-\d\d-\d\d)`
 const TIME = String.raw`(?<time>\d\d?:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(?<zone>Z|UTC|[+-]\d\d(?::?\d\d)?)?`

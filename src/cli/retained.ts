@@ -1,5 +1,5 @@
 import { type Group, type StateInfo, TuttiError, unpack } from 'tutti'
-import { checkPattern, matcherOf } from '../integrations/bus/patterns.js'
+import { checkPattern, matcherOf } from '../recipes/bus/patterns.js'
 import { type RetainedValue, TOPICS_MACHINE, TOPICS_PREFIX } from '../services/machines/topics.js'
 import { toJson, valueText } from './values.js'
 

@@ -3,10 +3,10 @@ import { type Channel, type Message as Delivered, type Group, pack, TuttiError, 
 import { bound } from '../base/async-scope.js'
 import { refuseForeignGroup } from '../base/foreign-group.js'
 import { rejectUnknownOptions } from '../base/unknown-options.js'
+import { type ReportFailure, reporter, warnOfFailure } from '../recipes/reporter.js'
 import type { PacketId } from '../services/machines/mqtt/packet.js'
 import { jsonMethodOf } from '../services/msgpack/instances.js'
 import { Persistence } from './mqtt/persistence.js'
-import { type ReportFailure, reporter, warnOfFailure } from './reporter.js'
 
 type Options = NonNullable<Parameters<typeof mqemitter>[0]>
 type Callback = (error?: Error) => void

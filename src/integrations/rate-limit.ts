@@ -4,6 +4,7 @@ import type { Group, Replica, TuttiError } from 'tutti'
 import { isLost, optionError } from '../base/errors.js'
 import { refuseForeignGroup } from '../base/foreign-group.js'
 import { asMs } from '../base/input/quantities.js'
+import { hasCode, type ReportFailure, reporter, warnOfFailure } from '../recipes/reporter.js'
 import { RATE_LIMIT_PREFIX } from '../services/machines/adapters.js'
 import {
   forget,
@@ -15,7 +16,6 @@ import {
   WindowRules,
   windowsMachine,
 } from '../services/machines/rate-limit.js'
-import { hasCode, type ReportFailure, reporter, warnOfFailure } from './reporter.js'
 
 /** How long a server collects hits before it sends them to the others. */
 const INTERVAL_MS = 20

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { CachedKeys, KEY_BYTES_MAX } from '../../src/integrations/bus/cached-keys.js'
+import { CachedKeys, KEY_BYTES_MAX } from '../../src/integrations/caches/cached-keys.js'
 
 test('the keys of a cache are forgotten once they have expired or were deleted', () => {
   const keys = new CachedKeys()

@@ -1,11 +1,6 @@
 import type { TuttiError } from '../../../src/base/errors.js'
 import type { View } from '../../../src/base/types.js'
-import type {
-  CursorSubscription,
-  HistoryOptions,
-  PublishOptions,
-  TopicBus,
-} from '../../../src/integrations/bus/index.js'
+import type { CursorSubscription, HistoryOptions, PublishOptions, TopicBus } from '../../../src/recipes/bus.js'
 import type { JoinOptions } from '../../../src/runtime/join-options.js'
 import { positionOf } from '../../../src/services/feed/cursor.js'
 import type { SeededRandom } from '../../../src/sim/random.js'

@@ -1,6 +1,6 @@
 import { abortable, NOTHING, onAbort } from '../../../src/base/async.js'
 import type { TuttiError } from '../../../src/base/errors.js'
-import type { Responder, TopicBus, TopicRequest } from '../../../src/integrations/bus/index.js'
+import type { Responder, TopicBus, TopicRequest } from '../../../src/recipes/bus.js'
 import type { JoinOptions } from '../../../src/runtime/join-options.js'
 import type { SeededRandom } from '../../../src/sim/random.js'
 import type { Simulation } from '../../../src/sim/simulation.js'

@@ -1,4 +1,4 @@
-import type { TopicBus } from '../../../src/integrations/bus/index.js'
+import type { TopicBus } from '../../../src/recipes/bus.js'
 import type { SeededRandom } from '../../../src/sim/random.js'
 import type { SimCluster } from '../../cluster/cluster.js'
 import type { PlannedRequest, RequestsApplication } from './application.js'

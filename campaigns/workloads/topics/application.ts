@@ -1,7 +1,7 @@
 import type { TuttiError } from '../../../src/base/errors.js'
 import type { View } from '../../../src/base/types.js'
 import type { Group } from '../../../src/group/group.js'
-import type { PublishOptions, Subscription, TopicBus } from '../../../src/integrations/bus/index.js'
+import type { PublishOptions, Subscription, TopicBus } from '../../../src/recipes/bus.js'
 import type { JoinOptions } from '../../../src/runtime/join-options.js'
 import type { SeededRandom } from '../../../src/sim/random.js'
 import { isRefusalOfLeaver } from '../../cluster/faults.js'

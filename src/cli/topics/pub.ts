@@ -1,7 +1,7 @@
 import { Command } from 'commander'
 import { TuttiError } from 'tutti'
 import { abortable } from '../../base/async.js'
-import { checkPlainTopic } from '../../integrations/bus/patterns.js'
+import { checkPlainTopic } from '../../recipes/bus/patterns.js'
 import { positiveNumber } from '../member-options.js'
 import { DATA_HELP, dataOf } from './data.js'
 import { addBusOptions, type BusFlags, JOINS_WITHOUT_VOTE, withBus } from './visitor.js'

@@ -1,6 +1,6 @@
 import { Command } from 'commander'
 import { TuttiError } from 'tutti'
-import { checkRequestTopic } from '../../integrations/bus/patterns.js'
+import { checkRequestTopic } from '../../recipes/bus/patterns.js'
 import { positiveNumber } from '../member-options.js'
 import { print } from '../terminal.js'
 import { toJson } from '../values.js'

@@ -3,6 +3,8 @@ import { type Group, type Replica, TuttiError, type ViewChange } from 'tutti'
 import { NOTHING } from '../../base/async.js'
 import { refuseForeignGroup } from '../../base/foreign-group.js'
 import { PatternTree } from '../../base/pattern-tree.js'
+import { watchOutages } from '../../recipes/outages.js'
+import { hasCode, type ReportFailure } from '../../recipes/reporter.js'
 import { MQTT_PREFIX } from '../../services/machines/adapters.js'
 import {
   type BrokerChange,
@@ -13,8 +15,6 @@ import {
 } from '../../services/machines/mqtt/broker-state.js'
 import { BROKER_MACHINE } from '../../services/machines/mqtt/machine.js'
 import { isPacket, type MqttPacket, type PacketId } from '../../services/machines/mqtt/packet.js'
-import { watchOutages } from '../outages.js'
-import { hasCode, type ReportFailure } from '../reporter.js'
 import type { Broker, Client, ConnectedClient } from './aedes.js'
 import { Backpressure } from './backpressure.js'
 import { SessionCatchUp } from './catch-up.js'

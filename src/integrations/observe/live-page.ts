@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http'
 import { Group } from 'tutti'
-import { listenTo } from '../shared-listeners.js'
+import { listenTo } from '../../recipes/shared-listeners.js'
 import { left, type MemberAbsence } from './absence.js'
 import { Outages } from './outages.js'
 import { type Overview, ReportCollector } from './overview.js'

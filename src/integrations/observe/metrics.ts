@@ -1,7 +1,7 @@
 import type { DiskFault, Group, MemberReport, RequestStats, Sending, SendLimit, Stats, UnreadStats } from 'tutti'
 import { refuseForeignGroup } from '../../base/foreign-group.js'
-import { warnOfFailure } from '../reporter.js'
-import { listenTo } from '../shared-listeners.js'
+import { warnOfFailure } from '../../recipes/reporter.js'
+import { listenTo } from '../../recipes/shared-listeners.js'
 
 /** What one scrape reads from a member. Both parts can be costly, because they list every reader that is behind. */
 interface Sample {

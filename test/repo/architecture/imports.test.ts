@@ -27,6 +27,9 @@ const TREE = {
   'log/block': ['node:zlib', 'node:fs', 'pino', './scan.js'],
   'log/scan': ['./block.js'],
   'cli/main': ['tutti', '../../campaigns/a.js'],
+  'recipes/bus': ['../integrations/graphql.js', './bus/a.js'],
+  'recipes/bus/a': ['../../integrations/graphql.js'],
+  'integrations/graphql': [],
   'sim/a': ['../../campaigns/b.js'],
   '../campaigns/a': ['../src/sim/a.js', '../src/protocol/multicast/b.js'],
   '../campaigns/b': [],
@@ -47,6 +50,7 @@ test('the import rules find each kind of violation', () => {
   const { stdout } = spawnSync('node_modules/.bin/depcruise', ['src', '--output-type=json'], { cwd, encoding: 'utf8' })
   const violations: { rule: { name: string }; from: string }[] = JSON.parse(stdout).summary.violations
   expect(violations.map(({ rule, from }) => `${rule.name} ${from}`).sort()).toEqual([
+    'adapters-of-bus src/recipes/bus/a.ts',
     'cycle src/log/block.ts',
     'layer-campaigns campaigns/a.ts',
     'layer-log src/log/block.ts',

@@ -93,7 +93,7 @@ export const contractMutants = [
   },
   {
     name: 'contract: a misled survivor overwrites a retained value',
-    file: 'src/integrations/bus/conflicts.ts',
+    file: 'src/recipes/bus/conflicts.ts',
     find: ' && group.signal === signal',
     replace: '',
     tests: ['test/protocol/scenarios/minorities.test.ts'],

@@ -2,12 +2,12 @@ import type { JoinOptions } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { SeededRandom } from 'tutti/sim'
 import { afterEach, describe, expect, test, vi } from 'vitest'
-import { matches } from '../../campaigns/workloads/topics/history.js'
-import { matcherOf } from '../../src/integrations/bus/patterns.js'
-import { RetainedIndex } from '../../src/integrations/bus/retained-index.js'
-import { TURN_STEPS, TurnBudget } from '../../src/runtime/turn-budget.js'
-import { TOPICS_MACHINE, type TopicChange } from '../../src/services/machines/topics.js'
-import { membersOf, newWorld } from '../setup/world.js'
+import { matches } from '../../../campaigns/workloads/topics/history.js'
+import { matcherOf } from '../../../src/recipes/bus/patterns.js'
+import { RetainedIndex } from '../../../src/recipes/bus/retained-index.js'
+import { TURN_STEPS, TurnBudget } from '../../../src/runtime/turn-budget.js'
+import { TOPICS_MACHINE, type TopicChange } from '../../../src/services/machines/topics.js'
+import { membersOf, newWorld } from '../../setup/world.js'
 
 afterEach(() => vi.restoreAllMocks())
 

@@ -1,6 +1,6 @@
-import { hasCode } from '../reporter.js'
-import type { AdaptedBus } from './adapted-bus.js'
-import { UNREAD_BYTES_MAX } from './backlog.js'
+import type { AdaptedBus } from '../../recipes/bus/adapted-bus.js'
+import { UNREAD_BYTES_MAX } from '../../recipes/bus/backlog.js'
+import { hasCode } from '../../recipes/reporter.js'
 import { CacheResets } from './cache-resets.js'
 import { CachedKeys } from './cached-keys.js'
 

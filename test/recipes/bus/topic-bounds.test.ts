@@ -3,8 +3,8 @@
 import type { JoinOptions } from 'tutti'
 import { type SubscribeOptions, TopicBus } from 'tutti/bus'
 import { describe, expect, test } from 'vitest'
-import { membersOf, newWorld } from '../setup/world.js'
-import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
+import { membersOf, newWorld } from '../../setup/world.js'
+import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 
 allowWarnings(...FAULT_WARNINGS)
 

@@ -1,5 +1,5 @@
-import { hasCode } from '../reporter.js'
-import type { AdaptedBus } from './adapted-bus.js'
+import type { AdaptedBus } from '../../recipes/bus/adapted-bus.js'
+import { hasCode } from '../../recipes/reporter.js'
 
 /** How long a reset waits before it tries the queue. */
 const RETRY_MS = 100

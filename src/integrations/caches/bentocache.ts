@@ -1,5 +1,5 @@
-import { hasCode } from '../reporter.js'
-import type { AdaptedBus } from './adapted-bus.js'
+import type { AdaptedBus } from '../../recipes/bus/adapted-bus.js'
+import { hasCode } from '../../recipes/reporter.js'
 import { CacheResets } from './cache-resets.js'
 
 /** The interface `Transport` of `@boringnode/bus`, through which `bentocache` sends and receives invalidations. */

@@ -1,8 +1,8 @@
 import { TopicBus } from 'tutti/bus'
 import { expect, test } from 'vitest'
-import { FORMS, type FormName } from '../contract/forms.js'
-import { Site } from '../contract/site.js'
-import { allowWarnings, warningsOf } from '../warnings/warnings.js'
+import { FORMS, type FormName } from '../../contract/forms.js'
+import { Site } from '../../contract/site.js'
+import { allowWarnings, warningsOf } from '../../warnings/warnings.js'
 
 allowWarnings('TUTTI_SLOW_READER', 'TUTTI_WAITING')
 

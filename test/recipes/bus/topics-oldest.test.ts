@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
-import { TopicBus } from '../../src/integrations/bus/index.js'
-import { Simulation } from '../../src/sim/simulation.js'
+import { TopicBus } from '../../../src/recipes/bus.js'
+import { Simulation } from '../../../src/sim/simulation.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 test("from: 'start' waits for the server with the longest history, even if another one answers first", async () => {
   const sim = new Simulation({ seed: 1 })
@@ -16,6 +17,7 @@ test("from: 'start' waits for the server with the longest history, even if anoth
   expect(b.stats().history!.index).toBeGreaterThan(0)
 
   const disk = sim.disk('a', 'log')
+  allowWarnings('TUTTI_WAITING')
   disk.hang()
   const first = bus.subscribe('line', { from: 'start' })[Symbol.asyncIterator]().next()
   await sim.run(2_000)

@@ -2,12 +2,12 @@ import type { JoinOptions } from 'tutti'
 import { type PublishOptions, TopicBus } from 'tutti/bus'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
-import { SeededRandom } from '../../src/sim/random.js'
-import { SeatedWorld } from '../setup/logged-world.js'
-import { SERVER, WITNESS } from '../setup/served-world.js'
-import { newWorld } from '../setup/world.js'
-import { byTier } from '../tier.js'
-import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
+import { SeededRandom } from '../../../src/sim/random.js'
+import { SeatedWorld } from '../../setup/logged-world.js'
+import { SERVER, WITNESS } from '../../setup/served-world.js'
+import { newWorld } from '../../setup/world.js'
+import { byTier } from '../../tier.js'
+import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 
 allowWarnings(...FAULT_WARNINGS, 'TUTTI_MESSAGES_REMOVED')
 

@@ -2,11 +2,11 @@ import type { Group, JoinOptions } from 'tutti'
 import { type Subscription, TopicBus, type TopicMessage } from 'tutti/bus'
 import type { Simulation } from 'tutti/sim'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { TOPICS_MACHINE } from '../../src/services/machines/topics.js'
-import { ValueReader } from '../../src/services/msgpack/reader.js'
-import { ByzantineWorld } from '../setup/byzantine-world.js'
-import { membersOf, newWorld } from '../setup/world.js'
-import { allowWarnings, guardedLogger } from '../warnings/warnings.js'
+import { TOPICS_MACHINE } from '../../../src/services/machines/topics.js'
+import { ValueReader } from '../../../src/services/msgpack/reader.js'
+import { ByzantineWorld } from '../../setup/byzantine-world.js'
+import { membersOf, newWorld } from '../../setup/world.js'
+import { allowWarnings, guardedLogger } from '../../warnings/warnings.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -322,6 +322,7 @@ describe('a retained value', () => {
   })
 
   test("of the side that continues reaches both sides after a merge, and both emit 'missed'", async () => {
+    allowWarnings('TUTTI_STATE_DISCARDED')
     const { groups, buses } = await busesOf('ab', { ...QUIET, partition: 'continue' })
     const logs = buses.map(bus => read(bus.subscribe('x')))
     await sim.run(100)

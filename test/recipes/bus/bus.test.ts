@@ -2,8 +2,8 @@ import { type Group, pack } from 'tutti'
 import { type BusOptions, TopicBus } from 'tutti/bus'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { membersOf, newWorld } from '../setup/world.js'
-import { warningsOf } from '../warnings/warnings.js'
+import { membersOf, newWorld } from '../../setup/world.js'
+import { allowWarnings, warningsOf } from '../../warnings/warnings.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -112,6 +112,7 @@ describe('without contact to the others, a topic bus', () => {
   }
 
   test('with queue: true does not let the caller wait, and publishes when it is back', async () => {
+    allowWarnings('TUTTI_EXCLUDED')
     const { groups, buses, logs } = await busesOf(['a', 'b', 'c'], { queue: true })
     const heal = sim.partition(['c'])
     const [first] = [buses[2].publish('news', 'in the cut')]
@@ -128,6 +129,7 @@ describe('without contact to the others, a topic bus', () => {
   })
 
   test('reports that it has missed messages, after it has returned', async () => {
+    allowWarnings('TUTTI_EXCLUDED')
     const { groups, buses, logs } = await busesOf(['a', 'b', 'c'])
     const heal = await cutOff(groups, 'c')
     await sim.until(buses[0].publish('news', 1))

@@ -1,16 +1,15 @@
 import { EventEmitter } from 'node:events'
 import { type Channel, type Group, TuttiError } from 'tutti'
-import { bound } from '../../base/async-scope.js'
-import { refuseForeignGroup } from '../../base/foreign-group.js'
-import { rejectUnknownOptions } from '../../base/unknown-options.js'
-import { encodeValue, MESSAGE, withWriter } from '../../services/msgpack/index.js'
-import { OPEN_REQUESTS_MAX } from '../../services/requests/limit.js'
-import { hasCode, type ReportFailure, reporter, warnOfFailure } from '../reporter.js'
-import type { AdaptedBus, Fallbacks } from './adapted-bus.js'
-import { type BentocacheBus, bentocacheBus } from './bentocache.js'
-import { type CacheableSync, cacheableSync } from './cacheable.js'
-import { type PubSub, pubSub } from './graphql.js'
-import { LogSubscription } from './log-subscription.js'
+import { bound } from '../base/async-scope.js'
+import { refuseForeignGroup } from '../base/foreign-group.js'
+import { rejectUnknownOptions } from '../base/unknown-options.js'
+import { type BentocacheBus, bentocacheBus } from '../integrations/caches/bentocache.js'
+import { type CacheableSync, cacheableSync } from '../integrations/caches/cacheable.js'
+import { type PubSub, pubSub } from '../integrations/graphql.js'
+import { encodeValue, MESSAGE, withWriter } from '../services/msgpack/index.js'
+import { OPEN_REQUESTS_MAX } from '../services/requests/limit.js'
+import type { AdaptedBus, Fallbacks } from './bus/adapted-bus.js'
+import { LogSubscription } from './bus/log-subscription.js'
 import {
   checkBusOptions,
   checkClearOptions,
@@ -19,14 +18,14 @@ import {
   checkRespondArguments,
   checkSubscribeOptions,
   TOTAL_AND_SAFE,
-} from './options.js'
-import { checkLiteralTopic, checkPattern, checkRequestTopic, checkRetainedTopic } from './patterns.js'
-import { TopicPublisher } from './publisher.js'
-import { type Audience, Receiver } from './receiver.js'
-import { requestFrame } from './requests/codec.js'
-import { LateFailures } from './requests/late-failures.js'
-import { Requester, requestAfterJoin, TIMEOUT_MS } from './requests/requester.js'
-import { TopicResponder } from './requests/responder.js'
+} from './bus/options.js'
+import { checkLiteralTopic, checkPattern, checkRequestTopic, checkRetainedTopic } from './bus/patterns.js'
+import { TopicPublisher } from './bus/publisher.js'
+import { type Audience, Receiver } from './bus/receiver.js'
+import { requestFrame } from './bus/requests/codec.js'
+import { LateFailures } from './bus/requests/late-failures.js'
+import { Requester, requestAfterJoin, TIMEOUT_MS } from './bus/requests/requester.js'
+import { TopicResponder } from './bus/requests/responder.js'
 import type {
   AnyRequests,
   ArgumentsOf,
@@ -36,9 +35,9 @@ import type {
   RequestOptions,
   Responder,
   RespondOptions,
-} from './requests/types.js'
-import { Routes } from './routes.js'
-import { type SubscriptionHost, TopicSubscription } from './subscription.js'
+} from './bus/requests/types.js'
+import { Routes } from './bus/routes.js'
+import { type SubscriptionHost, TopicSubscription } from './bus/subscription.js'
 import type {
   BusOptions,
   CallbackOptions,
@@ -53,9 +52,10 @@ import type {
   SubscribeOptions,
   Subscriber,
   Subscription,
-} from './types.js'
+} from './bus/types.js'
+import { hasCode, type ReportFailure, reporter, warnOfFailure } from './reporter.js'
 
-export type { RequestHandler, RequestOptions, Responder, RespondOptions, TopicRequest } from './requests/types.js'
+export type { RequestHandler, RequestOptions, Responder, RespondOptions, TopicRequest } from './bus/requests/types.js'
 export type {
   BusOptions,
   CallbackOptions,
@@ -69,7 +69,7 @@ export type {
   Subscriber,
   Subscription,
   TopicMessage,
-} from './types.js'
+} from './bus/types.js'
 
 interface BusEvents {
   /**

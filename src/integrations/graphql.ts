@@ -1,7 +1,7 @@
 import { EventEmitter, on } from 'node:events'
 import { TuttiError } from 'tutti'
-import type { AdaptedBus } from './adapted-bus.js'
-import { UNREAD_BYTES_MAX } from './backlog.js'
+import type { AdaptedBus } from '../recipes/bus/adapted-bus.js'
+import { UNREAD_BYTES_MAX } from '../recipes/bus/backlog.js'
 
 /** The methods of a `PubSubEngine` of `graphql-subscriptions`. */
 export interface PubSub {

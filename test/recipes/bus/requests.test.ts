@@ -3,9 +3,9 @@ import { type Group, type JoinOptions, openGroup } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { leader } from 'tutti/leader'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { ByzantineWorld } from '../setup/byzantine-world.js'
-import { World } from '../setup/world.js'
-import { allowWarnings } from '../warnings/warnings.js'
+import { ByzantineWorld } from '../../setup/byzantine-world.js'
+import { World } from '../../setup/world.js'
+import { allowWarnings } from '../../warnings/warnings.js'
 
 let sim: World
 beforeEach(() => {

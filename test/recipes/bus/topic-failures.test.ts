@@ -2,10 +2,10 @@ import { setImmediate } from 'node:timers/promises'
 import type { JoinOptions } from 'tutti'
 import { type BusOptions, type PublishOptions, type SubscribeOptions, TopicBus } from 'tutti/bus'
 import { describe, expect, test } from 'vitest'
-import { FORMS } from '../contract/forms.js'
-import { Site } from '../contract/site.js'
-import { newWorld } from '../setup/world.js'
-import { allowWarnings, FAULT_WARNINGS, warningsOf } from '../warnings/warnings.js'
+import { FORMS } from '../../contract/forms.js'
+import { Site } from '../../contract/site.js'
+import { newWorld } from '../../setup/world.js'
+import { allowWarnings, FAULT_WARNINGS, warningsOf } from '../../warnings/warnings.js'
 
 const RETAIN = { retain: true }
 const QUEUE = { queue: true }

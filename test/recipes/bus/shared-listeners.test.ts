@@ -1,7 +1,7 @@
 import { TopicBus } from 'tutti/bus'
 import { expect, test } from 'vitest'
-import { FORMS } from '../contract/forms.js'
-import { Site } from '../contract/site.js'
+import { FORMS } from '../../contract/forms.js'
+import { Site } from '../../contract/site.js'
 
 test('many buses add one listener for each event, which stays until the last of them closes', async () => {
   const site = new Site(FORMS.servers, 1)
