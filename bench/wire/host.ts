@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
-import { importJoin, openOptionsOf } from '../harness/builds.js'
+import { importJoin } from '../harness/builds.js'
 import { awaitSchedule, usageDuring } from '../harness/usage.js'
 import { FrameSplitter, framed } from './frames.js'
 
@@ -52,7 +52,7 @@ async function openTutti({ build, addresses, rank, hasPeers, isSealed }: WireHos
     receive: rank > 0,
     waiting: () => {},
     ...(hasPeers && { peers: addresses }),
-    ...(isSealed ? { secret: 'the secret of a benchmark' } : openOptionsOf(build)),
+    secret: isSealed && 'the secret of a benchmark',
   })
   if (rank > 0) group.on('message', ({ data }) => receive(data))
   return message => {

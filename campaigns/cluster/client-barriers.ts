@@ -33,7 +33,7 @@ const GATEWAYS = ['198.51.100.1', '198.51.100.2']
  * such a network as a healthy one. Elsewhere there are only plain cuts, which `heal` ends.
  */
 export class ClientBarriers {
-  /** Whether servers relay throughout the run. They do not beside the previous release. */
+  /** Whether servers relay. */
   readonly areLasting: boolean
   readonly #sim: Simulation
   readonly #random: SeededRandom
@@ -46,8 +46,8 @@ export class ClientBarriers {
   #lifts: (() => void)[] = []
 
   /** @param random  a generator of its own, so that the draws of the workload do not depend on the barriers */
-  constructor(sim: Simulation, { peers = false, release }: ClusterOptions, random: SeededRandom) {
-    this.areLasting = peers && release === undefined
+  constructor(sim: Simulation, { peers = false }: ClusterOptions, random: SeededRandom) {
+    this.areLasting = peers
     this.#sim = sim
     this.#random = random
     this.#translatedShare = random.pick(TRANSLATED_SHARES)

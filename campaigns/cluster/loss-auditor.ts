@@ -234,7 +234,4 @@ const auditedCopies = (replicas: ReplicaManager): Copy[] =>
   replicas
     .copies()
     .filter(copy => copy.isCurrent && replicas.log === undefined)
-    .filter(({ machine, traits }) => !machine.expendable && !isTable(traits))
-
-/** A member of 0.10 has this trait under the name `tableWith`. */
-const isTable = (traits: Copy['traits']): boolean => 'isTable' in traits || 'tableWith' in traits
+    .filter(({ machine, traits }) => !machine.expendable && !traits.isTable)

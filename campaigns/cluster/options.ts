@@ -103,8 +103,8 @@ export function sizeOf({ votersMax, servers }: ClusterOptions, random: SeededRan
 }
 
 /** Whether the servers that a new lineage waits for are all processes that can vote, so that no merge can lose data. */
-export const hasAllFounders = ({ servers, votersMax, release }: ClusterOptions, hasLogs: boolean): boolean =>
-  servers !== undefined && !hasLogs && votersMax === undefined && release === undefined
+export const hasAllFounders = ({ servers, votersMax }: ClusterOptions, hasLogs: boolean): boolean =>
+  servers !== undefined && !hasLogs && votersMax === undefined
 
 /** Combines the options of the cluster with an application's own. */
 export function joinOptionsOf(cluster: DeployedOptions, own: JoinOptions): JoinOptions {

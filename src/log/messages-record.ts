@@ -8,8 +8,7 @@ import { RECORD_TYPES } from './record.js'
  * The header of a record of messages: rank of the sender in the last view u16, safety u16, tag of the channel u32,
  * number of messages u32, index of the first one f64. The messages follow, each after its length u32.
  *
- * The check of the channel, if there is one, comes last. Release 0.10 reads only the counted messages of a channel, so
- * it can take such a record from another member, from a backup, or from its own log after going back.
+ * The check of the channel, if there is one, comes last. A record from before 0.11 has none.
  */
 export const MESSAGES_HEAD_BYTES = 20
 

@@ -16,7 +16,7 @@ const WORD = 2 ** 32
 export interface ChannelId {
   /** 0: the group itself. */
   readonly tag: number
-  /** 0: none. The group and tutti's own channels need none, and release 0.10 knows none. */
+  /** 0: none. The group and tutti's own channels need none, and a log from before 0.11 has none. */
   readonly check: number
 }
 

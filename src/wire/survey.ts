@@ -51,7 +51,7 @@ const decodeChanges = (all: readonly tutti.ReportedChange.$Properties[]): Report
   })
 
 /** The version in package.json, which a bundle cannot read. */
-export const PACKAGE_VERSION = '0.11.0'
+export const PACKAGE_VERSION = '0.12.0'
 
 const COUNTERS: readonly ReportedCounter[] = [
   ...(['messagesIn', 'messagesOut', 'nacksSent', 'nacksSuppressed', 'repairsSent', 'windowClosings'] as const),

@@ -1,11 +1,10 @@
 // @module-tag slow
 
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import * as current from 'tutti'
 import { expect, onTestFinished, test } from 'vitest'
 import { readPublicKeys, writeKeyPairs } from '../../src/cli/key-files.js'
 import { guardedLogger } from '../warnings/warnings.js'
-import { goBack } from './going-back.js'
 import { loopback, temporaryDirectory, until } from './loopback.js'
 import { hasRelease, importRelease, PREVIOUS_RELEASE } from './release.js'
 
@@ -97,13 +96,9 @@ test.runIf(hasRelease(PREVIOUS_RELEASE))(
     const banks = new Banks()
     await Promise.all(NAMES.map(name => banks.start(name, previous)))
     await banks.work()
-    const migrated = () => NAMES.filter(name => readdirSync(banks.logOf(name)).some(file => file.endsWith('.seg')))
     for (const release of [current, previous]) {
-      if (release === previous) await expect.poll(migrated, { timeout: 20_000 }).toEqual(NAMES)
       for (const name of NAMES) {
         await banks.stop(name)
-        if (release === previous) goBack(banks.logOf(name))
-        else expect(migrated()).toEqual([])
         await banks.work()
         await banks.start(name, release)
         await banks.work()

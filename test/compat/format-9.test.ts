@@ -3,15 +3,15 @@ import { readdirSync, rmSync } from 'node:fs'
 import * as core from 'tutti'
 import { backupLog, restoreLog, salvageLog } from 'tutti/log'
 import * as maps from 'tutti/map'
-import { describe, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { GUARD, hasFormerName } from '../../src/log/segment.js'
-import { goBack } from './going-back.js'
 import { loopback, temporaryDirectory } from './loopback.js'
-import { hasRelease, importRelease, PREVIOUS_RELEASE, ROOT } from './release.js'
+import { hasRelease, importRelease, ROOT } from './release.js'
 
 type Build = typeof core & typeof maps
 
 const FIXTURE = `${ROOT}test/compat/format-9.tar.gz`
+const SECOND_LOG = `${ROOT}test/compat/old-rules/second-log.tar.gz`
 const CURRENT = { ...core, ...maps }
 /** The first entry is in a checkpoint, and the second one in a segment. */
 const STOCK = { apples: 1, pears: 2 }
@@ -64,37 +64,24 @@ test('a job that deletes *.log loses nothing, and the next start writes the guar
   expect(readdirSync(dir)).toContain(GUARD)
 })
 
-describe.runIf(hasRelease())(PREVIOUS_RELEASE, { tags: 'slow' }, () => {
-  const previous = async (): Promise<Build> => ({
-    ...(await importRelease<typeof core>('tutti')),
-    ...(await importRelease<typeof maps>('tutti/map')),
-  })
+test('the second log that 0.10 begins in a directory without a guard is refused until it is moved away', async () => {
+  const dir = `${unpack()}/a`
+  rmSync(`${dir}/${GUARD}`)
+  execFileSync('tar', ['-xzf', SECOND_LOG, '-C', dir, '--strip-components=1'])
+  await expect(stockIn(dir)).rejects.toThrow('move the *.log files out of the directory')
+  for (const name of readdirSync(dir).filter(hasFormerName)) rmSync(`${dir}/${name}`)
+  expect(await stockIn(dir)).toEqual(STOCK)
+})
 
-  test.each(['a', 'new', 'restored', 'salvaged'])('refuses format 9, and changes nothing (%s)', async name => {
+test.runIf(hasRelease()).each(['new', 'restored', 'salvaged'])(
+  'the previous release opens a log of this one (%s)',
+  { tags: 'slow' },
+  async name => {
     const dir = unpack()
     await write(`${dir}/new`, false)
     await restoreLog(`${dir}/backup`, `${dir}/restored`)
     await salvageLog(`${dir}/a`, `${dir}/salvaged`)
-    const files = readdirSync(`${dir}/${name}`)
-    await expect(stockIn(`${dir}/${name}`, await previous())).rejects.toMatchObject({ code: 'ERR_TUTTI_UNSUPPORTED' })
-    expect(readdirSync(`${dir}/${name}`)).toEqual(files)
-  })
-
-  test('opens it after the step for going back, which can be repeated', async () => {
-    const dir = `${unpack()}/a`
-    goBack(dir)
-    goBack(dir)
-    expect(await stockIn(dir, await previous())).toEqual(STOCK)
-    expect(await stockIn(dir)).toEqual(STOCK)
-  })
-
-  test('begins a second log without the guard, which is refused until it is moved away', async () => {
-    const dir = temporaryDirectory()
-    await write(dir, false)
-    rmSync(`${dir}/${GUARD}`)
-    expect(await stockIn(dir, await previous())).toEqual({})
-    await expect(stockIn(dir)).rejects.toThrow('move the *.log files out of the directory')
-    for (const name of readdirSync(dir).filter(hasFormerName)) rmSync(`${dir}/${name}`)
-    expect(await stockIn(dir)).toEqual(STOCK)
-  })
-})
+    const previous = { ...(await importRelease('tutti')), ...(await importRelease('tutti/map')) }
+    expect(await stockIn(`${dir}/${name}`, previous)).toEqual(STOCK)
+  },
+)

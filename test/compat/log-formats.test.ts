@@ -5,7 +5,6 @@ import * as maps from 'tutti/map'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { runHere } from '../cli/run-here.js'
 import { PARTS, SHOP } from '../services/replica/shop.js'
-import { goBack } from './going-back.js'
 import { ENTRIES, NAMES } from './logged-application.js'
 import { loopback, temporaryDirectory } from './loopback.js'
 import { hasRelease, importRelease, PREVIOUS_RELEASE, ROOT } from './release.js'
@@ -20,20 +19,14 @@ test.each([
   [7, 'format-7', 'a'],
   [8, 'format-8', 'a'],
   [9, 'format-9', 'a'],
-])(
-  "tutti log prints format %i for the fixture %s, and a salvaged copy that goes back has its files' format",
-  async (format, fixture, member) => {
-    const dir = temporaryDirectory()
-    execFileSync('tar', ['-xzf', `${ROOT}test/compat/${fixture}.tar.gz`, '-C', dir, member])
-    expect((await runHere('log', `${dir}/${member}`)).stdout).toContain(`\nformat of the log: ${format}\n`)
-    expect(JSON.parse((await runHere('log', `${dir}/${member}`, '--json')).stdout)).toMatchObject({ format })
-    await salvageLog(`${dir}/${member}`, `${dir}/saved`)
-    expect(await inspectLog(`${dir}/saved`)).toMatchObject({ format: 9 })
-    // Otherwise an older release would open the copy, and misread it.
-    goBack(`${dir}/saved`)
-    expect(await inspectLog(`${dir}/saved`)).toMatchObject({ format: Math.min(format, 8) })
-  },
-)
+])('tutti log prints format %i for the fixture %s, and 9 for a salvaged copy', async (format, fixture, member) => {
+  const dir = temporaryDirectory()
+  execFileSync('tar', ['-xzf', `${ROOT}test/compat/${fixture}.tar.gz`, '-C', dir, member])
+  expect((await runHere('log', `${dir}/${member}`)).stdout).toContain(`\nformat of the log: ${format}\n`)
+  expect(JSON.parse((await runHere('log', `${dir}/${member}`, '--json')).stdout)).toMatchObject({ format })
+  await salvageLog(`${dir}/${member}`, `${dir}/saved`)
+  expect(await inspectLog(`${dir}/saved`)).toMatchObject({ format: 9 })
+})
 
 type Build = typeof core & typeof maps
 
@@ -81,7 +74,6 @@ describe.each([
     const formats = () => Promise.all(paths.map(async path => (await inspectLog(`${dir}/${path}`)).format))
     expect(await formats()).toEqual(paths.map(() => format))
     for (const [i, build] of builds.entries()) {
-      if (build !== current) for (const path of paths) goBack(`${dir}/${path}`)
       const common = { ...loopback(), ...options }
       const groups = await Promise.all(
         paths.map(path => build.join(groupName, { ...common, name: path.at(-1), log: { dir: `${dir}/${path}` } })),
@@ -95,7 +87,7 @@ describe.each([
       expect(await (await build.ReplicatedMap.open(groups[0], 'starts')).increment('count')).toBe(i + 1)
       await leave()
       expect(errors.filter(code => code !== 'ERR_TUTTI_REPLAY_INCOMPLETE')).toEqual([])
-      expect(await formats()).toEqual(paths.map(() => (build === current ? 9 : 8)))
+      expect(await formats()).toEqual(paths.map(() => 9))
     }
   }
 

@@ -1,7 +1,5 @@
 // Logs whose releases worked by other rules. README.md says what each archive holds.
 
-import { execFileSync } from 'node:child_process'
-import { readdirSync, readFileSync } from 'node:fs'
 import type { JoinOptions } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -10,21 +8,16 @@ import { ReplicaLog } from '../../src/services/replica/log/replica-log.js'
 import { BOOK, PARTS } from '../services/replica/shop.js'
 import { World } from '../setup/world.js'
 import { allowWarnings } from '../warnings/warnings.js'
-import { temporaryDirectory } from './loopback.js'
+import { installArchive } from './archives.js'
 import { expectQueues, storeAt } from './queued-messages.js'
-import { ROOT } from './release.js'
 
 /** The timeout of the recorded members. */
 const TIMEOUT_MS = 5_000
 
 /** A world in which the disks have the logs of an archive. */
 function worldOf(archive: string, options: JoinOptions) {
-  const dir = temporaryDirectory()
-  execFileSync('tar', ['-xzf', `${ROOT}test/compat/old-rules/${archive}.tar.gz`, '-C', dir])
   const world = new World({}, { log: { dir: 'log' }, failureTimeoutMs: TIMEOUT_MS, ...options })
-  for (const name of readdirSync(dir))
-    for (const file of readdirSync(`${dir}/${name}`))
-      replaceFile(world.disk(name, 'log'), file, readFileSync(`${dir}/${name}/${file}`))
+  installArchive(world, archive)
   const start = (names: string) => world.until(Promise.all([...names].map(name => world.spawn(name))))
   return { world, start }
 }

@@ -6,8 +6,8 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 
 /** Builds the previous release from the git history, for tests that run it beside the current code. */
 
-/** 0.10.0, the only release whose members may share a group with current ones. */
-export const PREVIOUS_RELEASE = '20ad22b8'
+/** 0.11.0, the only release whose members may share a group with current ones. */
+export const PREVIOUS_RELEASE = '0796c513'
 
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url))
 /** Below node_modules, a release finds the installed dependencies, and the test runner loads it untransformed. */

@@ -2,11 +2,8 @@
 
 import { type ChildProcess, fork, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readdirSync } from 'node:fs'
 import type { JoinOptions } from 'tutti'
-import { inspectLog } from 'tutti/log'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { goBack } from './going-back.js'
 import { loopback, temporaryDirectory, until } from './loopback.js'
 import { buildRelease, hasRelease, PREVIOUS_RELEASE, ROOT } from './release.js'
 
@@ -87,14 +84,6 @@ class Worker {
   }
 }
 
-const isMigrated = (dir: string): boolean => readdirSync(dir).some(name => name.endsWith('.seg'))
-
-/** The whole group has been upgraded, so the log must have been migrated. */
-async function migrateBack(dir: string): Promise<void> {
-  expect((await inspectLog(dir)).format).toBe(9)
-  goBack(dir)
-}
-
 /** Three workers, and all their earlier processes. */
 class Workers {
   readonly running: Worker[]
@@ -114,11 +103,8 @@ class Workers {
   async roll(build: string): Promise<void> {
     for (const [i, name] of NAMES.entries()) {
       await this.running[i].leave()
-      const { log } = this.#optionsOf(name)
-      if (log !== undefined && build !== ROOT) await migrateBack(log.dir)
       this.running[i] = this.#start(build, name)
       await this.work()
-      if (log !== undefined && i < NAMES.length - 1) expect(isMigrated(log.dir)).toBe(false)
     }
   }
 
@@ -224,7 +210,6 @@ describe.runIf(hasRelease())(
       for (const build of [ROOT, buildRelease()]) {
         for (const [i, name] of names.entries()) {
           await stops[i]()
-          if (build !== ROOT) await migrateBack(`${dir}/${name}`)
           stops[i] = start(build, name)
           await workUntilAllVote()
         }

@@ -1,12 +1,11 @@
 // @module-tag slow
 
-// The previous release accepts mistakes in a state machine that this one refuses.
+// Release 0.10 accepted mistakes in a state machine that are refused now. Its logs must replay as they were written.
 
 import { pino } from 'pino'
 import { describe, expect, test } from 'vitest'
-import { loadRelease } from '../../src/sim/release.js'
 import { Simulation } from '../setup/any-hosts.js'
-import { buildRelease, hasRelease, PREVIOUS_RELEASE } from './release.js'
+import { installArchive } from './archives.js'
 
 const logger = pino({ enabled: false })
 const log = { dir: 'log' }
@@ -21,59 +20,51 @@ const ORDERS = {
   },
 }
 
-async function groupOf(names: string, optionsOf: (name: string) => object, machine: object) {
-  const older = await loadRelease(buildRelease(PREVIOUS_RELEASE))
-  const sim = new Simulation()
-  const copies = {}
-  async function start(name: string, open = undefined) {
-    const group = await sim.launch(name, 'g', { name, logger, ...optionsOf(name) }, open)
-    copies[name] = await group.on('error', () => {}).replicate('orders', machine)
-  }
-  async function upgrade(upgraded: string) {
-    for (const name of upgraded) sim.crash(name)
-    await sim.until(Promise.all([...upgraded].map(name => start(name))))
-    await sim.run(3_000)
-  }
-  await sim.until(Promise.all([...names].map(name => start(name, older.openGroup))))
-  return { sim, copies, upgrade, states: () => Object.values(copies).map(({ state }) => state) }
+class Counter {
+  count = 0
 }
 
-describe.runIf(hasRelease(PREVIOUS_RELEASE)).each([
-  ['with logs', 'abc', () => ({ servers: 3, log })],
-  ['in a Byzantine group', 'abcd', key => ({ receive: false, log, byzantine: { key, members } })],
-])('%s', (_, names, optionsOf) => {
-  test('a number replaces the state until all members are upgraded, and every replay agrees', async () => {
-    const { sim, copies, upgrade, states } = await groupOf(names, optionsOf, ORDERS)
-    const expectAll = (state: unknown) => expect(states()).toEqual([...names].map(() => state))
-    async function mistake() {
-      await sim.until(copies.a.send('mistake').catch(() => {}))
-      await sim.until(copies.a.send('figs'))
-      await sim.run(600)
+/** The initial state has an instance of a class, so 0.10 has not recorded it. */
+const COUNTER = { initial: () => ({ counter: new Counter() }), apply: ({ counter }) => void counter.count++ }
+
+describe.each([
+  ['mistakes', 'abc', () => ({ servers: 3, log })],
+  ['byzantine-mistakes', 'abcd', key => ({ receive: false, log, byzantine: { key, members } })],
+])('%s', (archive, names, optionsOf) => {
+  /** Starts all members, and resolves with their copies. */
+  async function open(sim: Simulation, state: string, machine: object) {
+    const start = async (name: string) => {
+      const group = await sim.launch(name, 'g', { name, logger, ...optionsOf(name) })
+      return group.on('error', () => {}).replicate(state, machine)
     }
-    await sim.until(copies.a.send('apples'))
-    await mistake()
-    await upgrade('a')
-    expectAll(['replaced by 2'])
-    await sim.until(copies.a.send('pears'))
-    await mistake()
-    expectAll(['replaced by 3'])
-    for (const name of names.slice(1)) await upgrade(name)
-    await mistake()
-    expectAll(['replaced by 3', 'mistake', 'figs'])
-    await upgrade(names)
-    expectAll(['replaced by 3', 'mistake', 'figs'])
+    const copies = await sim.until(Promise.all([...names].map(start)))
+    await sim.run(3_000)
+    return copies
+  }
+
+  const everywhere = (state: unknown) => [...names].map(() => state)
+  const statesOf = (copies: { state: unknown }[]) => copies.map(({ state }) => state)
+
+  test('a number has replaced the state in the log, but no longer does, and every replay agrees', async () => {
+    const sim = new Simulation()
+    installArchive(sim, archive)
+    const copies = await open(sim, 'orders', ORDERS)
+    expect(statesOf(copies)).toEqual(everywhere(['replaced by 2']))
+    await sim.until(copies[0].send('mistake').catch(() => {}))
+    await sim.until(copies[0].send('figs'))
+    await sim.run(600)
+    const after = everywhere(['replaced by 2', 'mistake', 'figs'])
+    expect(statesOf(copies)).toEqual(after)
+    for (const name of names) sim.crash(name)
+    expect(statesOf(await open(sim, 'orders', ORDERS))).toEqual(after)
   })
 
   test('a state whose initial value was never recorded still opens', async () => {
-    class Counter {
-      count = 0
-    }
-    const machine = { initial: () => ({ counter: new Counter() }), apply: ({ counter }) => void counter.count++ }
-    const { sim, copies, upgrade, states } = await groupOf(names, optionsOf, machine)
-    await sim.until(copies.a.send(1))
-    await upgrade(names)
-    await sim.until(copies.a.send(1))
+    const sim = new Simulation()
+    installArchive(sim, archive)
+    const copies = await open(sim, 'counter', COUNTER)
+    await sim.until(copies[0].send(1))
     await sim.run(600)
-    expect(states().map(({ counter }) => counter.count)).toEqual([...names].map(() => 2))
+    expect(statesOf(copies)).toEqual(everywhere({ counter: { count: 2 } }))
   })
 })

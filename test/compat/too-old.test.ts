@@ -20,7 +20,7 @@ const FORMS: Record<string, JoinOptions> = {
   logs: LOG,
   seats: { servers: 3, ...LOG },
 }
-const TOO_OLD = { code: 'ERR_TUTTI_VERSION', message: expect.stringMatching(/too old.*0\.10/) }
+const TOO_OLD = { code: 'ERR_TUTTI_VERSION', message: expect.stringMatching(/too old.*0\.11/) }
 
 const copies: string[] = []
 afterAll(() => {
@@ -72,7 +72,7 @@ let outdated: typeof openGroup
 describe.runIf(hasRelease(PREVIOUS_RELEASE)).each(Object.entries(FORMS))('%s', (_, form) => {
   beforeAll(async () => {
     previous ??= (await importRelease<typeof import('tutti')>('tutti', PREVIOUS_RELEASE)).openGroup
-    outdated ??= await edited(buildRelease(PREVIOUS_RELEASE), 'wire/features.js', /WAIT_ENDPOINTS\n\)/, ')')
+    outdated ??= await edited(buildRelease(PREVIOUS_RELEASE), 'wire/features.js', /\+\s*SHORT_REPORTS/, '')
   })
 
   async function groupOf(seed: number, releases: Record<string, typeof openGroup>): Promise<World> {

@@ -1,10 +1,8 @@
 import { expect, test } from 'vitest'
 import { tooManyVoters } from '../../src/group/option-warnings.js'
-import { RELAYS } from '../../src/wire/features.js'
 
-const adviceFor = (voters: number, clients: number, features = RELAYS) =>
+const adviceFor = (voters: number, clients: number) =>
   tooManyVoters({
-    features,
     logged: false,
     members: [...Array(voters).fill({ voter: true }), ...Array(clients).fill({ voter: false, role: 'non-voter' })],
   } as never)
@@ -14,5 +12,4 @@ test('the advice to set `votersMax` counts only the members that send heartbeats
   expect(adviceFor(32, 1)).toBeUndefined()
   expect(adviceFor(33, 0)).toMatch(/^all 33 members/)
   expect(adviceFor(33, 100)).toMatch(/^33 members/)
-  expect(adviceFor(3, 100, 0)).toMatch(/^all 103 members/)
 })

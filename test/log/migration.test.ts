@@ -2,9 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { logFilesOf, replaceFile } from '../../campaigns/damage.js'
 import type { LogPort } from '../../src/base/ports.js'
 import { decodeFileHeader, GUARD, hasFormerName } from '../../src/log/segment.js'
-import { FORMS } from '../contract/forms.js'
-import { Site } from '../contract/site.js'
-import { type SimHost, simHost, writeInFormat } from './hosts.js'
+import { type SimHost, simHost } from './hosts.js'
 import { chunksOf, entry, Progress, readAll, textsOf } from './log-suite.js'
 
 const RECORDS = 6
@@ -17,30 +15,38 @@ const extensionsOf = ({ disk }: Pick<SimHost, 'disk'>) =>
   [...new Set(logFilesOf(disk).map(name => name.split('.')[1]))].sort()
 const guardOf = ({ disk }: SimHost) => disk.files.get(GUARD)?.read(0, Infinity)
 
-/** A running log with several segments that have their former names. */
-async function formerLog(seed = 1) {
-  const host = simHost(seed)
-  await writeInFormat(host, 8, [entry(textOf(1))])
+async function started(host: SimHost) {
   const log = await host.until(host.open())
   const losses: Error[] = []
   const progress = Object.assign(new Progress(), { lost: (error: Error) => void losses.push(error) })
   log.start(progress)
   const append = () => log.append([entry(textOf(log.last + 1))], true)
+  return { host, log, progress, losses, append }
+}
+
+/** A running log with several segments that have their former names. Its next record begins the migration. */
+async function formerLog(seed = 1) {
+  const { host, log, progress, append } = await started(simHost(seed))
   while (log.last < RECORDS) {
     append()
     await host.until(progress.when(() => progress.syncedTo === log.last))
   }
-  return { host, log, progress, losses, append }
+  await host.until(log.close())
+  for (const name of logFilesOf(host.disk)) {
+    replaceFile(host.disk, name.replace('.seg', '.log'), host.disk.files.get(name)!.read(0, Infinity))
+    replaceFile(host.disk, name, undefined)
+  }
+  replaceFile(host.disk, GUARD, undefined)
+  return started(host)
 }
 
-test('a log keeps its former names until it is told to migrate', async () => {
+test('a log keeps its former names until a record is written', async () => {
   const { host, log } = await formerLog()
   await host.until(log.close())
-  const again = await host.until(host.open())
+  const again = await started(host)
   expect([extensionsOf(host), guardOf(host)]).toEqual([['log'], undefined])
-  again.start(new Progress())
-  again.migrate!()
-  await host.until(again.close())
+  again.append()
+  await host.until(again.log.close())
   expect([extensionsOf(host), decodeFileHeader(guardOf(host)!)?.version]).toEqual([['seg'], 9])
 })
 
@@ -48,9 +54,8 @@ describe.each(['crash', 'cut'] as const)('a migration that ends in a %s', end =>
   test.each([1, 2, 3])('after any step loses nothing, and no segment lacks the guard (seed %i)', async seed => {
     const outcomes = new Set<string>()
     for (let steps = 0, isDone = false; !isDone; steps++) {
-      const { host, log, progress, append } = await formerLog(seed)
+      const { host, progress, append } = await formerLog(seed)
       const before = host.disk.changes
-      log.migrate!()
       append()
       for (let i = 0; i < 2_000 && host.disk.changes - before < steps; i++) await host.sim.run(0.02)
       isDone = host.disk.changes - before < steps
@@ -76,9 +81,8 @@ test('reads, writes and the watch are not disturbed by a migration at any time',
     // The slow disk makes the migration overlap with polls of the watch.
     host.disk.delayMs = 100
     const reading = readAll(log)
-    append()
     await host.sim.run(seed * 17)
-    log.migrate!()
+    append()
     append()
     expect(
       textsOf(await host.until(reading))
@@ -92,11 +96,11 @@ test('reads, writes and the watch are not disturbed by a migration at any time',
 })
 
 test('on a full disk, the migration follows the next deletion', async () => {
-  const { host, log, progress } = await formerLog()
+  const { host, log, progress, append } = await formerLog()
   await host.until(log.save(RECORDS, chunksOf('state')))
   await host.sim.run(100)
   host.disk.bytesMax = [...host.disk.files.values()].reduce((sum, { length }) => sum + length, 0)
-  log.migrate!()
+  append()
   await host.sim.run(100)
   expect([extensionsOf(host), progress.failure]).toEqual([['log', 'state'], undefined])
   log.release(RECORDS)
@@ -105,9 +109,9 @@ test('on a full disk, the migration follows the next deletion', async () => {
 })
 
 test('a failed sync during the migration fails the log', async () => {
-  const { host, log, progress } = await formerLog()
+  const { host, progress, append } = await formerLog()
   host.disk.failing = 'sync'
-  log.migrate!()
+  append()
   await host.sim.run(100)
   expect(progress.failure).toMatchObject({ code: 'ERR_TUTTI_LOG' })
 })
@@ -123,30 +127,10 @@ test('a rotated guard is no damage, and is written again', async () => {
 })
 
 test.each([undefined, new Uint8Array()])('a running log writes a deleted or emptied guard again (%o)', async rest => {
-  const { host, log, losses } = await formerLog()
-  log.migrate()
+  const { host, losses, append } = await formerLog()
+  append()
   await host.sim.run(10_000)
   replaceFile(host.disk, GUARD, rest)
   await host.sim.run(10_000)
   expect([decodeFileHeader(guardOf(host) ?? new Uint8Array())?.version, losses]).toEqual([9, []])
-})
-
-test('servers migrate only once all of them are present, because an absent one may run the previous release', async () => {
-  const site = new Site(FORMS.logs, 1)
-  await site.open()
-  site.kill('abc')
-  const disks = [...'abc'].map(name => site.disk(name, 'log'))
-  for (const disk of disks) {
-    for (const name of logFilesOf(disk)) {
-      replaceFile(disk, name.replace('.seg', '.log'), disk.files.get(name)!.read(0, Infinity))
-      replaceFile(disk, name, undefined)
-    }
-    replaceFile(disk, GUARD, undefined)
-  }
-  await site.until(site.boot('ab'))
-  await site.run(2_000)
-  expect(disks.map(disk => extensionsOf({ disk }))).toEqual([['log'], ['log'], ['log']])
-  await site.until(site.boot('c'))
-  await site.run(2_000)
-  expect(disks.map(disk => extensionsOf({ disk }))).toEqual([['seg'], ['seg'], ['seg']])
 })

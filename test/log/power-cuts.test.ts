@@ -57,7 +57,6 @@ async function use(host: SimHost, log: LogPort, random: SeededRandom, promised: 
     )
     log.append(texts.map(entry), random.chance(0.1))
     if (!isSaving && random.chance(0.1)) void save(log.last)
-    if (random.chance(0.02)) log.migrate!()
     await host.sim.run(random.between(0, 8))
   }
   // After a while without records, the log writes a block without any. The next record needs a new segment.

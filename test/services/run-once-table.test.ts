@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest'
 import { CRON_MARK, RUN_ONCE_MACHINE, type RunWinners } from '../../src/services/machines/run-once.js'
-import { CRON_RUNS, FEATURES } from '../../src/wire/features.js'
+import { FEATURES } from '../../src/wire/features.js'
+
+const FEATURES_OF_0_10 = 0x7f_7fff_fffd
 
 const runOf = (job: string, second: number) => `${job}:${new Date(second * 1_000).toISOString()}`
 
@@ -36,16 +38,16 @@ test('a run that is claimed after a later one still happens', () => {
   expect(claim(runOften(new Map(), 5, 6), runOf('report', 4), true)).toBe(true)
 })
 
-test('beside the previous release, and in its logs, all keys share one bound', () => {
+test('in a log of 0.10, all keys share one bound', () => {
   const winners: RunWinners = new Map()
   claim(winners, 'backup', false)
-  runOften(winners, 0, 10_000, FEATURES - CRON_RUNS)
+  runOften(winners, 0, 10_000, FEATURES_OF_0_10)
   expect([winners.has('backup'), winners.size]).toEqual([false, 10_000])
 })
 
 test('a copy from a snapshot goes on like its original', { tags: 'slow' }, () => {
   const original: RunWinners = new Map()
-  const phases = [FEATURES, FEATURES, FEATURES - CRON_RUNS, FEATURES]
+  const phases = [FEATURES, FEATURES, FEATURES_OF_0_10, FEATURES]
   for (const [phase, features] of phases.entries()) {
     const copy = new Map(original)
     for (const winners of [original, copy])

@@ -39,7 +39,6 @@ function failuresOf(...[change, more, news]: Change): string[] {
     topic,
     atMs: 1_000 * i,
     isDurable: true,
-    isOld: false,
     outcome: 'resolved',
     ...(topic === 'news' && news),
   }))
@@ -69,7 +68,7 @@ const BROKEN: [checker: string, what: string, ...Change][] = [
   ['feed-justified-error', 'a cursor that the logs must still have', refused(20, [30, 30, 30])],
   ['feed-justified-error', 'a time although one log has everything', { ...AT_A_TIME, ...refused(undefined, [0, 30]) }, SHORT],
   ['feed-justified-error', "a refusal of 'start'", refused(undefined, [30]), SHORT],
-  ['feed-justified-error', 'a refusal beside an upgraded server', refused(20, [0], 'UNSUPPORTED'), SHORT],
+  ['feed-justified-error', 'another error', refused(20, [], 'UNSUPPORTED'), SHORT],
   ['publish-once', 'a repeated message', {}, { log: [...LOG, placed(2, 60)] }],
   ['publish-once', 'a lost durable message', {}, { log: WITHOUT_NEWS }],
   ['publish-known-fate', 'an unknown fate', {}, SHORT, { outcome: 'ERR_TUTTI_FATE_UNKNOWN' }],
@@ -85,9 +84,7 @@ const ALLOWED: [what: string, ...Change][] = [
   ['a start at the oldest kept message', { ...TRIMMED, ...having(1, 3, 4) }, SHORT],
   ['a consumer that was closed', { isLive: false, ...having(0) }],
   ['a cursor that no log has', refused(20, [30, 21]), SHORT],
-  ['a refusal by older servers', refused(20, [], 'UNSUPPORTED')],
   ['the loss of a message that was not durable', {}, { log: WITHOUT_NEWS }, { isDurable: false }],
-  ['a repetition by the previous release', {}, { log: [...LOG, placed(2, 60)] }, { isOld: true }],
   ['an unknown fate that the logs no longer show', {}, SHORT, EXPIRED],
   ['an unknown fate at a member that leaves', {}, {}, { outcome: 'ERR_TUTTI_FATE_UNKNOWN', wasLeaving: true }],
 ]

@@ -4,8 +4,6 @@ import { WorkloadHistory } from '../../campaigns/cluster/history.js'
 import { runWorkload } from '../../campaigns/workload.js'
 import { LINEAGE_CHECKERS } from '../../campaigns/workloads/lineages/checkers.js'
 import { lineagesWorkload } from '../../campaigns/workloads/lineages/run.js'
-import { loadRelease } from '../../src/sim/release.js'
-import { buildRelease, hasRelease } from '../compat/release.js'
 import { byTier } from '../tier.js'
 
 const confirmed = { type: 'confirmed', store: 'map', write: 1 }
@@ -33,12 +31,6 @@ test.each([3, 5])('%i servers without logs lose nothing, and always continue', {
   const { failed, figures } = await runWorkload(lineagesWorkload({ servers }), 1, byTier(1, 15, 200))
   expect(failed).toEqual([])
   expect(figures['confirmed writes']).toBeGreaterThan(0)
-})
-
-test.runIf(hasRelease('20ad22b8'))('release 0.10.0 loses writes in the same runs', { tags: 'slow' }, async () => {
-  const release = await loadRelease(buildRelease('20ad22b8'))
-  const { failed } = await runWorkload(lineagesWorkload({ servers: 3, release, upgrade: false }), 1, 30)
-  expect(failed.flatMap(({ violations }) => violations.map(({ checker }) => checker))).toContain('no-loss')
 })
 
 test('the workload refuses logs', () => {

@@ -150,7 +150,7 @@ test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
     'topic-at-most-once',
     'received 6 twice',
     ({ receipts, calls, processes }) => {
-      assign(calls[6], { isAtMostOnce: true, outcome: 'resolved' })
+      assign(calls[6], { awaitsQuorum: true, outcome: 'resolved' })
       processes[0].life++
       receipts.push({ ...receipts[5], token: 7n })
     },
@@ -158,7 +158,7 @@ test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
   [
     'topic-at-most-once',
     'published 6 twice',
-    ({ receipts, calls }) => assign(calls[6], { isAtMostOnce: true }) && assign(receipts[5], { token: 7n }),
+    ({ receipts, calls }) => assign(calls[6], { awaitsQuorum: true }) && assign(receipts[5], { token: 7n }),
   ],
   [
     'topic-at-most-once',
@@ -225,7 +225,7 @@ test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
   [
     'topic-refusal',
     'could not publish 6',
-    ({ calls }) => assign(calls[6], { isAtMostOnce: true, outcome: 'ERR_TUTTI_FATE_UNKNOWN: without a separation' }),
+    ({ calls }) => assign(calls[6], { awaitsQuorum: true, outcome: 'ERR_TUTTI_FATE_UNKNOWN: without a separation' }),
   ],
   [
     'topic-refusal',
@@ -240,7 +240,7 @@ test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
     ({ calls, processes }) =>
       assign(processes[0], { life: 1 }) &&
       assign(calls[6], {
-        isAtMostOnce: true,
+        awaitsQuorum: true,
         isLookedUp: true,
         outcome: 'ERR_TUTTI_FATE_UNKNOWN: although the group has logs',
       }),

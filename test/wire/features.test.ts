@@ -6,8 +6,8 @@ import { decodeProfile, encodeProfile } from '../../src/wire/profile.js'
 const LOW = 1
 const [FIRST, LAST] = [2 ** 32, 2 ** 52]
 
-test('this release announces every bit that 0.10 tests', () => {
-  expect(hasFeature({ features: FEATURES }, 0x7f_7fff_fffd)).toBe(true)
+test('this release announces every bit that 0.11 tests', () => {
+  expect(hasFeature({ features: FEATURES }, 0xffff_7fff_fffd)).toBe(true)
   expect(commonFeatures(FEATURES, 2 + 2 ** 31)).toBe(0)
 })
 

@@ -12,8 +12,8 @@ test("the number of the release is the minor part of the package's version", () 
 test.each([
   ['two releases before', { release: RELEASE - 2, features: FEATURES }, 'too old'],
   ['the previous release', { release: RELEASE - 1, features: FEATURES }, null],
-  ['0.10, which sends no number', { features: 0x7f_7fff_fffd }, null],
-  ['0.8, which lacks three features', { features: 0x0f_7fff_fffd }, 'too old'],
+  ['0.10, which sends no number', { features: 0x7f_7fff_fffd }, 'too old'],
+  ['a member that lacks a required feature', { release: RELEASE, features: FEATURES - 2 ** 47 }, 'too old'],
   ['0.1, which sends no features', { features: 0 }, 'too old'],
   ['this release', { release: RELEASE, features: FEATURES }, null],
   ['the next release', { release: RELEASE + 1, features: FEATURES + 2 ** 52 }, null],

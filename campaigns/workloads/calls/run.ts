@@ -256,9 +256,7 @@ class CallsRun {
     this.#calls.set(request, { record, registered: this.#registrations.length })
     this.#cluster.timeline.count(record.caller, `calls: ${mode}`, request)
     try {
-      // In release 0.10, a lone replica is a majority by default.
-      const fallback = mode === 'majority' && process.isOld ? 2 : undefined
-      const reply = await group.call(request, { answer: mode, electorateMin: electorateMin ?? fallback })
+      const reply = await group.call(request, { answer: mode, electorateMin })
       record.outcome ??= 'resolved'
       if (!Array.isArray(reply)) {
         record.reply = { value: reply.text(), electorate: reply.electorate.map(idOf) }

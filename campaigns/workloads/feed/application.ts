@@ -58,7 +58,6 @@ export class FeedApplication implements Application {
     const { random } = this.#stage
     if (!this.process.isActive || this.#bus === undefined) return
     if (random.chance(0.7)) for (let left = random.pick([1, 1, 3, 12]); left > 0; left--) this.#publish()
-    else if (this.process.isOld) return
     else if (this.#consumers.filter(({ isLive }) => isLive).length < CONSUMERS_MAX) this.#addConsumer()
     else this.#disturbConsumer()
   }
@@ -82,11 +81,11 @@ export class FeedApplication implements Application {
 
   #publish(): void {
     const { random, publications, nowMs: atMs } = this.#stage
-    const { id: process, isOld } = this.process
+    const process = this.process.id
     const topic = random.pick(TOPICS)
-    const isDurable = !isOld && random.chance(0.8)
-    const options: PublishOptions = { retain: random.chance(0.15), ...(!isOld && !isDurable && { durable: false }) }
-    const publication: PublishCall = { process, topic, atMs, isDurable, isOld }
+    const isDurable = random.chance(0.8)
+    const options: PublishOptions = { retain: random.chance(0.15), ...(!isDurable && { durable: false }) }
+    const publication: PublishCall = { process, topic, atMs, isDurable }
     const number = publications.push(publication) - 1
     const data = dataOf(number, random.pick([10, 10, 100, 300, 300, 3_000]))
     const settle = (outcome: string): void => {

@@ -2,12 +2,7 @@ import { at, type WorkloadCheckers } from '../../cluster/checker.js'
 import { matches } from '../topics/history.js'
 import type { Consumer, FeedHistory, Placed, Refusal } from './history.js'
 
-export const FEED_EXCEPTIONS = [
-  'a position that no log has',
-  'only older servers',
-  'an older publisher',
-  'a lookup that no log can serve',
-] as const
+export const FEED_EXCEPTIONS = ['a position that no log has', 'a lookup that no log can serve'] as const
 type FeedException = (typeof FEED_EXCEPTIONS)[number]
 
 const LOOKUP_ERRORS = ['ERR_TUTTI_CURSOR', 'ERR_TUTTI_UNSUPPORTED']
@@ -64,9 +59,7 @@ export const FEED_CHECKERS: WorkloadCheckers<FeedHistory, FeedException> = {
         const { process, atMs, code, index, reaches } = refusal
         const position = index === undefined ? `its ${consumer.beginning?.is}` : `the index ${index}`
         const what = `ended ${consumer.name} at ${position} with ${code}, and the logs began after ${reaches.join(', ')}`
-        if (code === 'ERR_TUTTI_UNSUPPORTED' && reaches.length === 0) yield 'only older servers'
-        else if (code === 'ERR_TUTTI_CURSOR' && !keepsAll && isGone(refusal, consumer))
-          yield 'a position that no log has'
+        if (code === 'ERR_TUTTI_CURSOR' && !keepsAll && isGone(refusal, consumer)) yield 'a position that no log has'
         else yield { process, atMs, what }
       }
   },
@@ -75,13 +68,10 @@ export const FEED_CHECKERS: WorkloadCheckers<FeedHistory, FeedException> = {
   *'publish-once'({ publications, log }) {
     const places = Map.groupBy(log, ({ number }) => number)
     for (const [number, publication] of publications.entries()) {
-      const { process, isDurable, isOld, outcome } = publication
+      const { process, isDurable, outcome } = publication
       const indexes = places.get(number)?.map(({ index }) => index) ?? []
       const subject = `published message ${number} ${at(publication)}`
-      if (indexes.length > 1)
-        yield isOld
-          ? 'an older publisher'
-          : { process, what: `${subject}, which has the indexes ${indexes.join(', ')}` }
+      if (indexes.length > 1) yield { process, what: `${subject}, which has the indexes ${indexes.join(', ')}` }
       else if (indexes.length === 0 && isDurable && outcome === 'resolved')
         yield { process, what: `${subject}, which resolved but is not in the final log` }
     }
@@ -90,10 +80,9 @@ export const FEED_CHECKERS: WorkloadCheckers<FeedHistory, FeedException> = {
   /** A publisher looks a doubtful message up, so a call rejects only if its member leaves or the lookup fails. */
   *'publish-known-fate'({ publications, keepsAll }) {
     for (const [number, publication] of publications.entries()) {
-      const { process, isOld, outcome = 'resolved', cause, wasLeaving } = publication
+      const { process, outcome = 'resolved', cause, wasLeaving } = publication
       if (outcome === 'resolved' || wasLeaving) continue
-      if (isOld) yield 'an older publisher'
-      else if (!keepsAll && LOOKUP_ERRORS.includes(cause!)) yield 'a lookup that no log can serve'
+      if (!keepsAll && LOOKUP_ERRORS.includes(cause!)) yield 'a lookup that no log can serve'
       else yield { process, what: `got ${outcome} for message ${number}, which it published ${at(publication)}` }
     }
   },

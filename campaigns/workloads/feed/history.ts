@@ -5,8 +5,6 @@ export interface PublishCall {
   readonly atMs: number
   /** Whether the call waits for the disks. */
   readonly isDurable: boolean
-  /** The previous release repeats a doubtful message. */
-  readonly isOld: boolean
   /** 'resolved', or the code of its error. Undefined while it waits, and if its process has ended first. */
   outcome?: string
   /** The code of the error's cause. */
@@ -34,7 +32,7 @@ export interface Refusal {
   readonly code: string
   /** The index of the cursor that the subscription had then. */
   readonly index: number | undefined
-  /** For each log of this release in the member's view: the index after which it had every message. */
+  /** For each log in the member's view: the index after which it had every message. */
   readonly reaches: readonly number[]
 }
 

@@ -1,7 +1,6 @@
 import type { View } from '../../../src/base/types.js'
 import type { JoinOptions } from '../../../src/runtime/join-options.js'
 import { SeededRandom } from '../../../src/sim/random.js'
-import { THIS_RELEASE } from '../../../src/sim/release.js'
 import { judge } from '../../cluster/checker.js'
 import { type OwnVerdict, SimCluster } from '../../cluster/cluster.js'
 import { drillBarriers } from '../../cluster/drill.js'
@@ -51,7 +50,7 @@ class FeedRun implements FeedStage {
     this.#disks = new Map(servers.map(host => [host, 1]))
     this.#isServed = random.chance(0.4) && servers.length === options.servers
     this.#log = { checkpointBytes: random.pick([4_096, 4_096, 30_000]), ...(isShort && random.pick(SHORT_RETENTIONS)) }
-    this.#keepsAll = !isShort && options.release === undefined
+    this.#keepsAll = !isShort
     this.#cluster = new SimCluster(seed, options, {
       group: 'floor',
       hosts: [...servers, ...CLIENTS],
@@ -80,8 +79,8 @@ class FeedRun implements FeedStage {
 
   reachesIn({ members }: View): number[] {
     return members.flatMap(({ name, incarnation }) => {
-      const { group, isOld, options } = this.#cluster.process(name) ?? {}
-      if (isOld || options?.log === undefined || group?.self.incarnation !== incarnation) return []
+      const { group, options } = this.#cluster.process(name) ?? {}
+      if (options?.log === undefined || group?.self.incarnation !== incarnation) return []
       return group.stats().history?.index ?? []
     })
   }
@@ -95,11 +94,10 @@ class FeedRun implements FeedStage {
     return { publications: this.publications, log: this.model.log, consumers, keepsAll: this.#keepsAll }
   }
 
-  #optionsOf({ host, isOld }: HostProcess): JoinOptions {
+  #optionsOf({ host }: HostProcess): JoinOptions {
     if (!this.#disks.has(host)) return { voter: false, log: undefined }
     const dir = `log${this.#disks.get(host)}`
-    const log = isOld ? { dir, checkpointBytes: this.#log.checkpointBytes } : { dir, ...this.#log }
-    return { log, witness: this.#isServed }
+    return { log: { dir, ...this.#log }, witness: this.#isServed }
   }
 
   #judge(): OwnVerdict {
@@ -117,9 +115,6 @@ class FeedRun implements FeedStage {
   async #schedule(): Promise<void> {
     const [random, cluster, faults] = [this.random, this.#cluster, this.#faults]
     cluster.note(`${this.#isServed ? 'dedicated' : 'embedded'} servers with ${JSON.stringify(this.#log)}`)
-    // One upgraded server is enough for a consumer.
-    if (cluster.options.upgrade !== false)
-      cluster.start([random.pick([...this.#disks.keys()]), CLIENTS[0]], THIS_RELEASE)
     await cluster.mustSettle()
     for (let i = 0; i < 3; i++) await this.#work(random.pick([100, 700]))
     for (let left = random.pick([2, 3, 4]); left > 0; left--) {

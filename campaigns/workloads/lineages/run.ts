@@ -1,5 +1,4 @@
 import { SeededRandom } from '../../../src/sim/random.js'
-import { THIS_RELEASE } from '../../../src/sim/release.js'
 import { judge } from '../../cluster/checker.js'
 import { type OwnVerdict, SimCluster } from '../../cluster/cluster.js'
 import { WorkloadHistory } from '../../cluster/history.js'
@@ -79,7 +78,6 @@ class LineagesRun {
     const cluster = this.#cluster
     await cluster.mustSettle()
     await this.#work(300)
-    await this.#upgrade()
     for (let step = 0; step < STEPS; step++) {
       this.#strike()
       cluster.losses.sides = this.#walledOff
@@ -92,18 +90,6 @@ class LineagesRun {
     await cluster.mustSettle({ calmMs: 300 })
     for (const { process, writes, mayCall } of cluster.applications)
       if (mayCall) this.#record(process.id, { type: 'final', writes })
-  }
-
-  /** The guarantee holds only among servers of this release, so the faults begin after a rolling upgrade. */
-  async #upgrade(): Promise<void> {
-    const cluster = this.#cluster
-    if (cluster.options.upgrade === false) return
-    for (const { host } of cluster.processes.filter(({ isOld }) => isOld)) {
-      cluster.crash([host])
-      cluster.start([host], THIS_RELEASE)
-      await this.#work(300)
-      await cluster.mustSettle({ calmMs: 300 })
-    }
   }
 
   #strike(): void {

@@ -20,7 +20,7 @@ export type PodWait = PodEvent & Pick<Waiting, 'reason' | 'members'>
 export interface LastingCut {
   readonly fromMs: number
   readonly untilMs: number
-  /** The group has `peers`, and no member of the previous release. */
+  /** The group has `peers`. */
   readonly isRelayed: boolean
   /** By process of a client: the names of the members to which its link is broken in either direction. */
   readonly cutFrom: ReadonlyMap<string, readonly string[]>

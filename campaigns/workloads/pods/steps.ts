@@ -203,7 +203,7 @@ export const STEPS: Readonly<Record<string, PodStep>> = {
       await cluster.mustSettle({ calmMs: QUIET_MS })
       const length = Math.max(0, CUT_CLIENTS_MIN + random.below(4) - pods.pods('client').length)
       const added = Array.from({ length }, () => pods.start('client'))
-      const isRelayed = cluster.options.peers === true && !cluster.processes.some(({ isOld }) => isOld)
+      const isRelayed = cluster.options.peers === true
       if (random.chance(0.5)) await pods.settle()
       cluster.barriers.rearrange(cluster.hosts)
       const cutFrom = new Map(cluster.clients.map(({ id, host }) => [id, cluster.barriers.cutFrom(host)]))

@@ -85,11 +85,11 @@ export class Orders implements Application {
   }
 
   #onMessage(message: Message<'message'>): void {
-    const { host, id, isOld } = this.process
+    const { host, id } = this.process
     const text = message.text()
     this.lines.push({ index: message.index!, from: message.from.name, text })
     if (this.#program.options.log === undefined) return
-    const isOfOwnTime = !isOld && this.#earlier?.has(text) === false && !this.#restored.has(text)
+    const isOfOwnTime = this.#earlier?.has(text) === false && !this.#restored.has(text)
     this.#program.deliveries.push({ host, process: id, text, replay: message.replay, isOfOwnTime })
   }
 

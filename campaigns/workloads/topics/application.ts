@@ -34,8 +34,8 @@ export interface TopicsStage {
    * again.
    */
   era: number
-  /** Whether the group keeps logs, and no process runs the previous release, which cannot read them. */
-  readonly hasHistory: boolean
+  /** Whether the group keeps logs. */
+  readonly hasLogs: boolean
   /** While the group's progress is watched, because one stalled reader may hold all senders back. */
   readsAtFullSpeed: boolean
 }
@@ -240,8 +240,7 @@ export class TopicsApplication implements Application {
       order,
       safe,
       awaitsQuorum,
-      isAtMostOnce: awaitsQuorum && !this.process.isOld,
-      isLookedUp: safe && this.#scene.hasHistory,
+      isLookedUp: safe && this.#scene.hasLogs,
       mustYield: this.#hasCopy && !awaitsQuorum,
       step,
       after,

@@ -65,7 +65,7 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     // No single subscriber may have got both, so the publisher also answers for the group's order.
     for (const list of [receipts, ordered.filter(({ id }) => calls[id].process === process)]) {
       const seen = new Set<number>()
-      for (const { id } of list.filter(({ id }) => calls[id].isAtMostOnce || calls[id].isLookedUp)) {
+      for (const { id } of list.filter(({ id }) => calls[id].awaitsQuorum || calls[id].isLookedUp)) {
         if (seen.has(id)) yield `${list === receipts ? 'received' : 'published'} ${id} twice`
         seen.add(id)
       }
@@ -153,10 +153,8 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
   *'topic-confirmation'({ receipts, life, isFinal }, { calls }) {
     const first = receipts.find(({ id }) => isOrdered(calls[id]))?.token
     if (!isFinal || life > 0 || first === undefined) return
-    for (const { id, kind, awaitsQuorum, isAtMostOnce, outcome, after = -1n } of calls) {
-      // The previous release also resolves a lost retained value that a later one replaces.
-      const isDue =
-        awaitsQuorum && (kind === 'plain' || isAtMostOnce) && (outcome === 'confirmed' || outcome === 'resolved')
+    for (const { id, awaitsQuorum, outcome, after = -1n } of calls) {
+      const isDue = awaitsQuorum && (outcome === 'confirmed' || outcome === 'resolved')
       if (isDue && after >= first && !receipts.some(receipt => receipt.id === id))
         yield `never received ${id}, whose call has resolved`
     }
@@ -234,7 +232,7 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
     for (const call of calls) {
       if (call.process !== id || !call.outcome?.startsWith('ERR')) continue
       const codes = call.kind === 'retain' ? /^ERR_TUTTI_(FATE_UNKNOWN|EXCLUDED)/ : /^ERR_TUTTI_FATE_UNKNOWN/
-      const isInterrupted = call.isAtMostOnce && !call.isLookedUp && life > call.life && codes.test(call.outcome)
+      const isInterrupted = call.awaitsQuorum && !call.isLookedUp && life > call.life && codes.test(call.outcome)
       if (!isInterrupted) yield `could not publish ${call.id}: ${call.outcome}`
     }
   },

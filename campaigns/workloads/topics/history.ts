@@ -14,10 +14,8 @@ export interface TopicCall {
   readonly topic: string
   readonly order: Order
   readonly safe: boolean
-  /** Whether it is safe, and lacks `queue: true`. */
+  /** Whether it is safe, and lacks `queue: true`. The bus must not repeat such a message if it may have arrived. */
   readonly awaitsQuorum?: boolean
-  /** Whether the bus must not repeat it if it may have arrived. The previous release does. */
-  readonly isAtMostOnce?: boolean
   /** Whether the bus looks it up in the log after a separation, so that it neither fails nor arrives twice or late. */
   readonly isLookedUp?: boolean
   /** Whether it must yield to values that others retain while its member is out of the group. */

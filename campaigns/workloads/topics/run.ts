@@ -51,7 +51,7 @@ class TopicsRun {
       random,
       calls: [],
       era: 0,
-      hasHistory: this.#hasLogs && options.release === undefined,
+      hasLogs: this.#hasLogs,
       readsAtFullSpeed: false,
       timeline: this.#cluster.timeline,
     }

@@ -45,7 +45,7 @@ p50, p99    from the publisher's call to a subscriber's listener, in ms
 
 Examples:
   tutti bench feed
-  tutti bench feed --rates 1000 --warm-up 25 --baseline ../tutti-0.10`,
+  tutti bench feed --rates 1000 --warm-up 25 --baseline ../tutti-0.11`,
     )
   return addComparisonOptions(command, WARM_UP_SECONDS).action(measure)
 }

@@ -77,7 +77,7 @@ per message   all packets for each message of a feed, without idle traffic
 Examples:
   tutti bench links --list
   tutti bench links '^(one|four)/'
-  tutti bench links '^feed.*8M' --baseline ../tutti-0.10
+  tutti bench links '^feed.*8M' --baseline ../tutti-0.11
   tutti bench links 'loss.*208K' --seed 2 --json
   sudo tutti bench links --real '^four/8M' --seconds 60`,
     )

@@ -48,7 +48,7 @@ sender     the same for the sender, which also pays for the emulated network
 Examples:
   sudo tutti bench wire
   sudo tutti bench wire --mbit 1000 --receivers 5
-  sudo tutti bench wire --mbit 100 --peers --sealed --baseline ../tutti-0.10`,
+  sudo tutti bench wire --mbit 100 --peers --sealed --baseline ../tutti-0.11`,
     )
   return addComparisonOptions(command, WARM_UP_SECONDS).action(measure)
 }

@@ -43,11 +43,8 @@ export interface Stroke extends LineStyle {
   readonly n: number
 }
 
-/**
- * A stroke, or the removal of the page's own stroke with that number. Only members of release 0.10.0 send `clear`,
- * which removes all strokes.
- */
-export type DrawingChange = LineStyle | { readonly undo: number } | { readonly clear: true }
+/** A stroke, or the removal of the page's own stroke with that number. */
+export type DrawingChange = LineStyle | { readonly undo: number }
 
 /** Consecutive changes of one page. */
 export interface Update {
@@ -81,8 +78,7 @@ export function apply(drawing: Drawing, { by, first, changes }: Update): void {
   for (const [i, change] of changes.entries()) {
     const n = first + i
     if (n <= last) continue
-    if ('clear' in change) drawing.strokes = []
-    else if ('undo' in change)
+    if ('undo' in change)
       drawing.strokes = drawing.strokes.filter(stroke => stroke.by !== by || stroke.n !== change.undo)
     else drawing.strokes.push({ by, n, ...change })
   }
@@ -140,7 +136,6 @@ export function isUpdate(value: unknown): value is Update {
 
 function isChange(value: unknown): value is DrawingChange {
   if (!isRecord(value)) return false
-  if ('clear' in value) return value.clear === true && hasKeys(value, 1)
   if ('undo' in value) return isWhole(value.undo, 1, Number.MAX_SAFE_INTEGER) && hasKeys(value, 1)
   return isLine(value) && value.points.length > 0 && hasKeys(value, 3)
 }

@@ -25,7 +25,7 @@ export interface Hole {
   readonly upTo: bigint
 }
 
-/** What a group with logs adds to the head of a snapshot. The previous release neither writes nor reads it. */
+/** What a group with logs adds to the head of a snapshot. A checkpoint from before 0.11 lacks it. */
 type LoggedHead = [holeAfter: bigint, holeUpTo: bigint, lost: bigint, seen: bigint, written: bigint]
 type Head = [stored: bigint, newest: bigint, ...(LoggedHead | [])]
 
@@ -181,7 +181,7 @@ export class ExportBacklog {
     this.newest = max(this.newest, upTo)
   }
 
-  /** A snapshot of the previous release does not tell whether it has a hole. It may have one if it is full. */
+  /** A snapshot from before 0.11 does not tell whether it has a hole. It may have one if it is full. */
   #guessHead(stored: bigint, newest: bigint, messages: readonly Exported[]): LoggedHead {
     const sizes = messages.map(sizeOf)
     const room = sizes.reduce((left, size) => left - size, this.#bytesMax)

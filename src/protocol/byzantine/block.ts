@@ -2,8 +2,7 @@
 // after its length. All three are 32-bit integers in network order.
 //
 // The check of a channel is a message of its own, on a reserved channel, before the channel's first run in the block.
-// Release 0.10 drops that message, but gives it an index as this release does. Any other form would make the block
-// malformed there. The members would then disagree on the history, because they negotiate no features.
+// It takes an index like any other message.
 import { PREFIX_BYTES } from '../../base/message.js'
 import { CHECK_BYTES, readCheck, writeCheck } from '../../wire/channel-id.js'
 import { channelTag, type ReservedChannel, TAG_BYTES } from '../../wire/channel-tags.js'

@@ -87,7 +87,7 @@ export class StatusAnnouncer {
       isVoter: epoch.isVoting,
       isStalled: this.#own.isStalled(),
       packetBytes: this.#writer.packetBytes,
-      // Members of 0.10 leave a member without this flag out of congestion control.
+      // Nobody reads it, but stored backups have signed statuses with this field.
       reportsArrivals: true,
       fillsLink: epoch.transmitter.fillsLink,
       level: LEVEL,

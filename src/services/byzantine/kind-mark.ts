@@ -1,10 +1,6 @@
-// The rule of replica/state-kind.ts must begin at the same change for every copy and every replay. A level would do
-// that, but it changes the table, so that no member could go back to release 0.10. So the rule begins at a *mark*: an
-// ordinary change of a state that nobody can open. Members of 0.10 store it like any other change, and no snapshot ever
-// replaces it.
-//
-// An honest member sends the mark only when all members have the rule. A faulty one can send it earlier. The copies of
-// the two releases then differ only if `apply` breaks the rule, and only until the next snapshot (B49).
+// The rule of replica/state-kind.ts must begin at the same change for every copy and every replay, and a log from before
+// 0.11 can have changes that break it. So the rule begins at a *mark*: an ordinary change of a state that nobody can
+// open. No snapshot ever replaces it.
 
 import type { StateMessage, StateTable } from './state-table.js'
 

@@ -22,7 +22,7 @@ export type Hits = readonly [key: LimitKey, startMs: number, hits: number]
 interface NewHits {
   readonly hits: readonly Hits[]
   readonly windowMs?: number
-  /** The token of the last change that the sender had applied, if any. The previous release ignores it. */
+  /** The token of the last change that the sender had applied, if any. */
   readonly seen?: bigint | undefined
 }
 

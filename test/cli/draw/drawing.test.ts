@@ -36,12 +36,12 @@ describe('a drawing', () => {
     expect(drawn(drawing)).toEqual([1, 2, 3])
   })
 
-  test('lets a page remove its own strokes alone, and clear them all', () => {
+  test('lets a page remove its own strokes alone', () => {
     const drawing = emptyDrawing()
     change(drawing, ANN, 1, line(1))
     change(drawing, BEN, 1, { undo: 1 })
     expect(drawn(drawing)).toEqual([1])
-    change(drawing, BEN, 2, { clear: true }, line(2))
+    change(drawing, ANN, 2, { undo: 1 }, line(2))
     expect(drawn(drawing)).toEqual([2])
   })
 
@@ -82,13 +82,13 @@ test.each([
   7,
   [],
   { by: ANN, first: 1 },
-  { by: 'ann', first: 1, changes: [{ clear: true }] },
-  { by: ANN, first: 0, changes: [{ clear: true }] },
+  { by: 'ann', first: 1, changes: [{ undo: 1 }] },
+  { by: ANN, first: 0, changes: [{ undo: 1 }] },
   { by: ANN, first: 1, changes: [] },
-  { by: ANN, first: 1, changes: Array(LIMITS.changes + 1).fill({ clear: true }) },
+  { by: ANN, first: 1, changes: Array(LIMITS.changes + 1).fill({ undo: 1 }) },
   { by: ANN, first: 1, changes: { length: 1 } },
   { by: ANN, first: 1, changes: [null] },
-  { by: ANN, first: 1, changes: [{ clear: 1 }] },
+  { by: ANN, first: 1, changes: [{ clear: true }] },
   { by: ANN, first: 1, changes: [{ undo: '1' }] },
   { by: ANN, first: 1, changes: [{ colour: 1, width: 20, points: [1] }] },
   { by: ANN, first: 1, changes: [{ colour: 1, width: 20, points: [] }] },

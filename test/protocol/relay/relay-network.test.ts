@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { RelayNetwork } from '../../../src/protocol/relay/relay-network.js'
 import { SeededRandom } from '../../../src/sim/random.js'
-import { FEATURES, RELAYS } from '../../../src/wire/features.js'
+import { FEATURES } from '../../../src/wire/features.js'
 import { groupTagFor } from '../../../src/wire/group-name.js'
 import { DATA, finishPacket, writeHeader } from '../../../src/wire/header.js'
 import {
@@ -167,13 +167,6 @@ describe('a server', () => {
     expect(port.sent).toHaveLength(2)
     port.timers.shift()!()
     expect([port.sent.map(({ to }) => to.address), port.timers]).toEqual([['q', 'r', 'q'], []])
-  })
-
-  test('goes on relaying between the old clients when a member without the feature joins', () => {
-    const port = new Port('a')
-    port.install(['a', 'b', 'p', 'q', 'r', 's'], {}, FEATURES - RELAYS)
-    expect(port.relays('p', packet(TO_RELAY, ALL_CLIENTS))).toEqual(['q', 'r'])
-    expect(port.relays('s', packet(TO_RELAY, ALL_CLIENTS))).toEqual([])
   })
 
   test('answers a stranger with no more than it got, and relays nothing to it', () => {

@@ -1,7 +1,6 @@
 import { TopicBus } from 'tutti/bus'
 import { describe, expect, test } from 'vitest'
 import { damageFile } from '../../../campaigns/damage.js'
-import { hasRelease, importRelease } from '../../compat/release.js'
 import { allowWarnings, FAULT_WARNINGS, warningsOf } from '../../warnings/warnings.js'
 import { FeedWorld, range, read } from './feed-world.js'
 
@@ -69,34 +68,5 @@ describe('a returning server', () => {
     await world.run(5_000)
     await world.publish(10)
     expect((await numbersAt(world, 'c')).slice(-30)).toEqual(range(391, 420))
-  })
-})
-
-describe.runIf(hasRelease())('during an upgrade', { tags: 'slow' }, () => {
-  test('`from` is refused while all servers are old, and one upgraded server serves what its log has', async () => {
-    const { openGroup } = await importRelease('tutti')
-    const world = new FeedWorld()
-    await Promise.all([...'abc'].map(name => world.serve(name, {}, openGroup)))
-    world.bus = await world.client('publisher')
-    await world.publish(200)
-    const refused = read(world.bus.subscribe('line.*', { from: 'start' }))
-    await world.run(1_000)
-    expect(refused.error).toMatchObject({ code: 'ERR_TUTTI_UNSUPPORTED', message: /a, b and c run an older release/ })
-
-    await world.leave('b')
-    await world.serve('b')
-    const reader = read(world.bus.subscribe('line.*', { from: 'start' }))
-    await world.run(2_000)
-    expect(reader.numbers.length).toBeGreaterThan(20)
-    await world.publish(100)
-    expect(reader.numbers).toEqual(range(reader.numbers[0], 300))
-    expect(world.groups.a.stats().dropped.message ?? 0).toBe(0)
-
-    await world.leave('b')
-    const resumed = read(world.bus.subscribe('line.*', { from: reader.messages.at(-3).cursor }))
-    await world.run(1_000)
-    await world.serve('b')
-    await world.run(2_000)
-    expect(resumed).toMatchObject({ numbers: [299, 300], error: undefined })
   })
 })

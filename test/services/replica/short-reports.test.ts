@@ -4,8 +4,6 @@ import { ReplicatedMap } from 'tutti/map'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { NoticeStream } from '../../../src/services/replica/directory/notice-stream.js'
 import { ReportBase } from '../../../src/services/replica/directory/report-base.js'
-import { loadRelease } from '../../../src/sim/release.js'
-import { buildRelease, hasRelease } from '../../compat/release.js'
 import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 import { LOGS, servers } from './shop.js'
 
@@ -137,17 +135,6 @@ test('the reports are repeated in full if one member has another base', async ()
   await sim.until(maps[0].set('tea', 3))
   await sim.run(500)
   expect(reports()).toEqual([...times(3, 'full'), ...times(3, 'short'), 'visitor'])
-})
-
-test.runIf(hasRelease())('the reports are full beside a member of the previous release', { tags: 'slow' }, async () => {
-  const { sim, groups, join } = await tenants(2)
-  const { openGroup } = await loadRelease(buildRelease())
-  const older = await join('older', { voter: false }, openGroup)
-  await sim.run(500)
-  const reports = watchReports()
-  await join('cron', VISITOR)
-  expect(await sim.until(older.states())).toEqual(await sim.until(groups.a.states()))
-  expect(reports()).toEqual(times(4, 'full'))
 })
 
 test('a short report is restored to the full one', () => {

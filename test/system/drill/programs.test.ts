@@ -9,11 +9,11 @@ test('the production program has exactly the options of the example', () => {
 })
 
 test('the LAN program has no options but those that open it and let its map span hosts', () => {
-  expect(textOf('programs/lan.mjs')).toContain("await join('hall', { ...OPEN, quorumMin: 1 })\n")
+  expect(textOf('programs/lan.mjs')).toContain("await join('hall', { secret: false, quorumMin: 1 })\n")
 })
 
 test('the ledger has exactly the options of the Byzantine guide, and is open', () => {
-  expect(joinIn('programs/ledger.mjs').replace('  ...OPEN,\n', '')).toBe(
+  expect(joinIn('programs/ledger.mjs').replace('  secret: false,\n', '')).toBe(
     joinIn('../../../examples/byzantine/ledger.mjs'),
   )
 })

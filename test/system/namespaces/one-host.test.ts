@@ -279,11 +279,10 @@ describe.runIf(isPossible)('commands without a flag (root)', () => {
 
 describe.runIf(isPossible && hasRelease())('a rolling upgrade from the previous release (root)', () => {
   test.each([
-    ['on one host needs no change', [0, 0, 0], {}],
-    ['on one host with `peers` needs no change', [0, 0, 0], { peers: '10.77.0.1' }],
-    ['on several hosts needs `secret: false`', [0, 1, 0], {}],
-    ['on several hosts with `peers` needs `secret: false`', [0, 1, 0], { peers: '10.77.0.1,10.77.0.2' }],
-  ])('%s', async (_, places, network) => {
+    ['on one host', [0, 0, 0], {}],
+    ['on one host with `peers`', [0, 0, 0], { peers: '10.77.0.1' }],
+    ['on several hosts', [0, 1, 0], { secret: false }],
+  ])('%s needs no change', async (_, places, network) => {
     const { lan } = twoHosts()
     const entry = pathToFileURL(`${buildRelease()}/dist/src/index.js`).href
     const dir = temporaryDirectory()
@@ -291,15 +290,13 @@ describe.runIf(isPossible && hasRelease())('a rolling upgrade from the previous 
     const server = (i: number, more: object) =>
       talker(lan.hosts[places[i]], { name: names[i], servers: 3, log: { dir: `${dir}/${i}` }, ...network, ...more })
     const members = names.map((_, i) => server(i, { entry }))
-    const isSpread = new Set(places).size > 1
     await Promise.all(members.map(member => shows(member, 'view of 3')))
     for (const i of names.keys()) {
       members[i].child.kill('SIGTERM')
       expect(await members[i].code).toBe(0)
-      members[i] = await shows(server(i, isSpread ? { next: { secret: false } } : {}), 'view of 3')
-      expect([REJECTED, NEEDS_OPEN].some(error => error.test(members[i].output()))).toBe(isSpread)
+      members[i] = await shows(server(i, {}), 'view of 3')
       for (const member of members) await showsAgain(member, /(hears .*){3}/s)
     }
-    for (const { output } of isSpread ? [] : members) expect(output()).not.toContain('TUTTI_OTHER_HOST')
+    for (const { output } of members) expect(output()).not.toContain('TUTTI_OTHER_HOST')
   })
 })

@@ -323,11 +323,6 @@ export class ByzantineJournal {
     if (this.#failure === undefined && !this.#isClosed) this.#append([this.#record(null, null, { proof })], false)
   }
 
-  /** See `LogPort.migrate`. */
-  migrate(): void {
-    this.#port.migrate?.()
-  }
-
   #endEpoch(): void {
     this.isEndingEpoch = false
   }

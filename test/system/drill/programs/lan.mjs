@@ -3,7 +3,6 @@ import { subscribe } from 'node:diagnostics_channel'
 import { setTimeout as delay } from 'node:timers/promises'
 import { join } from 'tutti'
 import { note, nowMs, record, watch } from './journal.mjs'
-import { OPEN } from './open.mjs'
 
 const PAUSE_MS = 200
 const ORDERS = ['fifo', 'causal', 'total']
@@ -19,7 +18,7 @@ process.on('SIGUSR2', () => {
 })
 subscribe('tutti:waiting', ({ waiting: { call, reason, remedy } }) => note(`waiting ${call} ${reason}: ${remedy}`))
 
-const group = await join('hall', { ...OPEN, quorumMin: 1 })
+const group = await join('hall', { secret: false, quorumMin: 1 })
 watch(group)
 group.on('message', message => {
   const [sender, sinceMs] = message.text().split(' ')

@@ -4,7 +4,6 @@ import { readFileSync } from 'node:fs'
 import { join } from 'tutti'
 import { note, record, watch } from './journal.mjs'
 import { OPENING_BALANCE } from './money.mjs'
-import { OPEN } from './open.mjs'
 import { repeat } from './tasks.mjs'
 
 /** So that snapshots fall due within a run. */
@@ -15,7 +14,7 @@ const BANKS = names.split(',')
 subscribe('tutti:waiting', ({ waiting: { call, reason, remedy } }) => note(`waiting ${call} ${reason}: ${remedy}`))
 
 const group = await join('ledger', {
-  ...OPEN,
+  secret: false,
   name,
   byzantine: {
     key: readFileSync(`keys/${name}.key`),
