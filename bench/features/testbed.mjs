@@ -3,6 +3,7 @@ import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { ReplicatedMap } from 'tutti/map'
 import { BrokerProcess, LOOPBACK, whyNoBroker } from '../../build/bench/feed/brokers.js'
+import { keysOf } from '../../build/bench/harness/keys.js'
 import { freeGroup } from '../../build/bench/harness/ports.js'
 import { Workspace } from '../harness/workspace.mjs'
 import { range, threadMicros } from './cost.mjs'
@@ -36,6 +37,11 @@ export class FeatureTestbed extends Workspace {
 
   servers(count, options) {
     return Promise.all(range(count).map(i => this.member(`s${i}`, { servers: count, expect: count, ...options })))
+  }
+
+  byzantineMembers(count, options) {
+    const names = range(count).map(i => `s${i}`)
+    return Promise.all(keysOf(names).map((byzantine, i) => this.member(names[i], { byzantine, ...options })))
   }
 
   async maps(count, options) {

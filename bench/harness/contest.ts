@@ -9,12 +9,7 @@ const TURN_SECONDS = 0.3
 
 type Members = readonly Forked<Sample>[]
 
-interface TurnFigures extends ThroughputFigures {
-  /** The smallest share of the messages that a sender had. */
-  readonly shareMin: number
-}
-
-export interface Compared extends TurnFigures {
+export interface Compared extends ThroughputFigures {
   /** CPU time for one delivery, relative to the first group in the same turn. */
   readonly cpuRatio: number
 }
@@ -30,12 +25,8 @@ export class Contest {
     this.#shape = shape
   }
 
-  add(way: Way): Promise<void> {
-    return this.enter(forkMembers(this.#shape, way))
-  }
-
-  /** Adds a group of processes that have just been started. */
-  async enter(members: Members): Promise<void> {
+  async add(way: Way): Promise<void> {
+    const members = forkMembers(this.#shape, way)
     this.#groups.push(members)
     await Promise.all(members.map(member => member.next()))
   }
@@ -48,14 +39,13 @@ export class Contest {
   /** The medians of each group's turns, which last `seconds` together. */
   async measure(seconds: number, senders = this.#shape.senders): Promise<Compared[]> {
     const turns = Math.max(1, Math.round(seconds / this.#turnSeconds))
-    const runs: TurnFigures[][] = this.#groups.map(() => [])
+    const runs: ThroughputFigures[][] = this.#groups.map(() => [])
     for (let turn = 0; turn < turns; turn++) {
       const figures = await measureShuffled(this.#groups, members => runTurn(members, senders, seconds / turns))
       for (const [i, each] of figures.entries()) runs[i].push(each)
     }
     return runs.map(own => ({
       ...mediansOf(own),
-      shareMin: median(own.map(run => run.shareMin)),
       cpuRatio: median(own.map((run, turn) => run.cpuMicrosPerMessage / runs[0][turn].cpuMicrosPerMessage)),
     }))
   }
@@ -66,7 +56,7 @@ export class Contest {
 }
 
 /** A turn ends when all members have delivered the same messages. */
-async function runTurn(members: Members, senders: number, seconds: number): Promise<TurnFigures> {
+async function runTurn(members: Members, senders: number, seconds: number): Promise<ThroughputFigures> {
   const sample = () => Promise.all(members.map(member => member.ask('sample')))
   const before = await sample()
   for (const member of members.slice(0, senders)) member.tell('send')
@@ -77,8 +67,6 @@ async function runTurn(members: Members, senders: number, seconds: number): Prom
     if (after.some(({ stats }) => stats.exclusions > 0))
       throw new Error('a member of the benchmark was excluded: the machine is too busy')
     if (!after.every(({ messages }) => messages === after[0].messages && messages > before[0].messages)) continue
-    const sent = after.slice(0, senders).map(({ stats }, i) => stats.messagesOut - before[i].stats.messagesOut)
-    const shareMin = Math.min(...sent) / sent.reduce((sum, count) => sum + count)
-    return { ...rates({ members: members.length, senders }, before, after), shareMin }
+    return rates({ members: members.length, senders }, before, after)
   }
 }

@@ -6,8 +6,8 @@ import { measureShuffled } from '../../../build/bench/harness/shuffled.js'
 import { forkMembers, rates, PUBLISHED_SHAPE as SHAPE } from '../../../build/bench/harness/throughput.js'
 import { JGroups, javaVersion } from '../../peers/jgroups.mjs'
 
-/** By the argument of `Lan.setArrivals`. */
-const COLUMNS = { single: 'packets arrive one by one', merged: 'the hosts merge them', trains: 'trains cross whole' }
+/** By the argument of `Lan.setArrivals`. The section `peers` has the packets that arrive one by one. */
+const COLUMNS = { merged: 'the hosts merge packets', trains: 'trains cross whole' }
 
 const startTutti = hosts => ['tutti', forkMembers(SHAPE, { order: 'fifo', safe: false, program: 'message' }, hosts)]
 
@@ -29,7 +29,7 @@ export default {
   smoke: { seconds: 0.3, settleSeconds: 0.1, warmUpSeconds: 0.5, jvmWarmUpSeconds: 1 },
   columns: COLUMNS,
   method: ({ seconds, warmUpSeconds, jvmWarmUpSeconds }) =>
-    `Each cell is messages/s. The same processes run on all three networks, ${seconds} s on each. The warm-up takes
+    `Each cell is messages/s. The same processes run on both networks, ${seconds} s on each. The warm-up takes
     ${warmUpSeconds} s for tutti and ${jvmWarmUpSeconds} s for JGroups, which has its default settings and Java
     ${javaVersion()}.`,
   async *round({ warmUpSeconds, jvmWarmUpSeconds, ...periods }) {

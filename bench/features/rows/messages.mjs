@@ -1,4 +1,4 @@
-import { generateKeyPairSync, randomBytes } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { costOf, EventCount, range, times } from '../cost.mjs'
@@ -56,11 +56,7 @@ export const MESSAGES = [
     of: 'members',
     sizes: [4, 7],
     async measure(bed, count) {
-      const pairs = range(count).map(() => generateKeyPairSync('ec', { namedCurve: 'P-256' }))
-      const members = Object.fromEntries(pairs.map(({ publicKey }, i) => [`s${i}`, publicKey]))
-      const groups = await Promise.all(
-        pairs.map(({ privateKey: key }, i) => bed.member(`s${i}`, { byzantine: { key, members }, receive: false })),
-      )
+      const groups = await bed.byzantineMembers(count, { receive: false })
       return (await costOf(() => groups[0].send('hello', { safe: true }), { inFlight: 200 })) / count
     },
   },

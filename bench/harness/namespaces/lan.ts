@@ -88,10 +88,10 @@ export class Lan<Host extends Namespace = Namespace> {
   }
 
   /**
-   * Chooses how packets reach the hosts: one by one, merged on arrival as by a network card (GRO), or in the sender's
-   * trains, as between containers of one host.
+   * Lets packets reach the hosts merged, as by a network card (GRO), or in the sender's trains, as between containers
+   * of one host. By default they arrive one by one.
    */
-  setArrivals(arrivals: 'single' | 'merged' | 'trains'): void {
+  setArrivals(arrivals: 'merged' | 'trains'): void {
     const state = (isOn: boolean): string => (isOn ? 'on' : 'off')
     for (const host of this.hosts) {
       // veth merges only what comes from a peer without TSO.
