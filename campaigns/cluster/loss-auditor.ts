@@ -71,10 +71,10 @@ function* unreportedWithoutLogs({ confirmed, final, reports }: LossHistory): Gen
   for (const change of confirmed) {
     if (reports.some(({ atMs }) => atMs >= change.atMs)) continue
     const versions = [change.version, ...(change.renumbered ?? [])]
-    const witness = final.find(copy => canNotice(copy, change) && !versions.some(each => contains(copy.version, each)))
-    if (witness === undefined) continue
+    const lacking = final.find(copy => canNotice(copy, change) && !versions.some(each => contains(copy.version, each)))
+    if (lacking === undefined) continue
     const what = `lacks a change of ${change.state} that ${change.process} confirmed ${at(change)}`
-    yield { process: witness.process, what: `${what}, and no member has reported a loss` }
+    yield { process: lacking.process, what: `${what}, and no member has reported a loss` }
   }
 }
 

@@ -64,19 +64,19 @@ function* noNeedlessLoss(history: readonly Event[]): Generator<Finding> {
   if (history.some(({ type }) => type === 'possible loss')) return
   const open = new Set<string>()
   /** By call, and then by id: the hosts whose processes of that time still run. */
-  const witnesses = new Map<number | string, Set<string>>()
+  const holders = new Map<number | string, Set<string>>()
   for (const event of history) {
     if (event.type === 'open') open.add(event.host)
-    else if (event.type === 'stop') for (const hosts of [open, ...witnesses.values()]) hosts.delete(event.host)
-    else if (event.type === 'call') witnesses.set(event.call, new Set(open))
-    else if (event.type === 'held') witnesses.set(event.id, witnesses.get(event.call)!)
+    else if (event.type === 'stop') for (const hosts of [open, ...holders.values()]) hosts.delete(event.host)
+    else if (event.type === 'call') holders.set(event.call, new Set(open))
+    else if (event.type === 'held') holders.set(event.id, holders.get(event.call)!)
     else if (event.type === 'lost') {
-      const [witness] = witnesses.get(event.id) ?? open
-      if (witness !== undefined)
+      const [holder] = holders.get(event.id) ?? open
+      if (holder !== undefined)
         yield {
           process: event.host,
           atMs: event.atMs,
-          what: `reports ${event.id} as lost, although ${witness} has a current copy`,
+          what: `reports ${event.id} as lost, although ${holder} has a current copy`,
         }
     }
   }

@@ -7,8 +7,8 @@ const WAIT_TIMEOUTS_MAX = 2
 
 interface Holder {
   readonly client: ConnectedClient
-  /** The members when the state got the will. Undefined until then. */
-  witnesses?: Group['view']['members']
+  /** The members whose copies got the will with this one. Undefined until then. */
+  sharedWith?: Group['view']['members']
 }
 
 /**
@@ -77,18 +77,18 @@ export class Takeovers {
   /** Needs a current copy of the state. After an exclusion, that copy is the only sign of a takeover. */
   isSuperseded(client: Client): boolean {
     const holder = this.#holders.get(client.id)
-    if (holder?.client !== client || holder.witnesses === undefined) return this.#superseded.has(client)
+    if (holder?.client !== client || holder.sharedWith === undefined) return this.#superseded.has(client)
     const will = this.#replica.state.wills.get(client.id)
     if (will !== undefined) return will.brokerId !== this.#broker.id
-    // Without a witness, the will has not been deleted: the other side of a partition has never had it.
-    return holder.witnesses.some(({ incarnation }) => this.#isMember(incarnation))
+    // If none of them is here, the will has not been deleted: the other side of a partition has never had it.
+    return holder.sharedWith.some(({ incarnation }) => this.#isMember(incarnation))
   }
 
   onReplaced(): void {
     for (const holder of this.#holders.values()) {
       this.#closeIfSuperseded(holder)
-      // If the new copy lacks the will, its members are no witnesses.
-      if (!this.#replica.state.wills.has(holder.client.id)) delete holder.witnesses
+      // If the new copy lacks the will, its members have never had it.
+      if (!this.#replica.state.wills.has(holder.client.id)) delete holder.sharedWith
     }
     this.updateWaits()
   }
@@ -109,7 +109,7 @@ export class Takeovers {
     const holder = this.#holders.get(change[1])
     if (holder !== undefined) {
       if (change[0] === 'put will' && change[2].brokerId === this.#broker.id)
-        holder.witnesses = this.#group.view.members
+        holder.sharedWith = this.#group.view.members
       else this.#closeIfSuperseded(holder)
     }
     for (const update of this.#waits.get(change[1]) ?? []) update()

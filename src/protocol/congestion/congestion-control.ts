@@ -6,7 +6,7 @@ import { Flight, type Measurement, type SentPackets } from './flight.js'
 import type { LimitingReceivers } from './limiting-receivers.js'
 import { Pacer } from './pacer.js'
 import type { Path } from './path.js'
-import type { RelayWitnesses } from './relay-witnesses.js'
+import type { RelayRepresentatives } from './relay-representatives.js'
 
 /** Packets leave this much faster than a window per round trip, so that the window sets the rate (RFC 9002, 7.7). */
 const PACING_GAIN = 1.25
@@ -69,7 +69,7 @@ export class CongestionControl {
   /** Undefined: every receiver answers every request. */
   limiting: LimitingReceivers | undefined
   /** Exists if a server may relay the stream. */
-  witnesses: RelayWitnesses | undefined
+  representatives: RelayRepresentatives | undefined
   /** Number of streams at the receiver, if there is only one and it has reported that. */
   streamsAtReceiver = 1
   /** Some receiver's application blocks its event loop. More packets would only bury the heartbeats in its socket. */
@@ -194,13 +194,13 @@ export class CongestionControl {
   get repairMs(): number {
     const ms = Math.min(this.path.estimate.delayMs, ROUND_TRIP_MS_MAX)
     // A relay's queue can be longer. A repair for each repeated NACK would then keep it full.
-    return this.isRelayed ? Math.max(ms, this.#witnessesAwaitedMs()) : ms
+    return this.isRelayed ? Math.max(ms, this.#representativesAwaitedMs()) : ms
   }
 
-  /** For how long neither witness has answered. */
-  #witnessesAwaitedMs(): number {
+  /** For how long neither representative has answered. */
+  #representativesAwaitedMs(): number {
     const nowMs = this.#turnAtMs
-    return nowMs - Math.max(...this.witnesses!.ranks.map(rank => this.flight.awaitedSinceMs(rank, nowMs)))
+    return nowMs - Math.max(...this.representatives!.ranks.map(rank => this.flight.awaitedSinceMs(rank, nowMs)))
   }
 
   /** How long to wait for the reports on the last packet before sending a tail probe. */
@@ -246,7 +246,7 @@ export class CongestionControl {
   beginTurn(nowMs: number, isHeld: boolean): void {
     const { path, flight } = this
     this.#turnAtMs = nowMs
-    this.witnesses?.tick(nowMs)
+    this.representatives?.tick(nowMs)
     if (isHeld) this.#heldAtMs = nowMs
     this.#wasAppLimited ||= this.isAppLimited
     this.onSent(nowMs)
@@ -282,7 +282,7 @@ export class CongestionControl {
 
   /** Whether a server relays the stream to several receivers. */
   get isRelayed(): boolean {
-    return this.witnesses !== undefined && this.witnesses.ranks.length > 0
+    return this.representatives !== undefined && this.representatives.ranks.length > 0
   }
 
   get isAppLimited(): boolean {
@@ -356,7 +356,7 @@ export class CongestionControl {
     const overdueMs = this.#overdueMs()
     if (!flight.hasSilent && nowMs <= flight.unansweredSinceMs + overdueMs) return flight.seenBytes
     // Two receivers hardly pause together, and more packets would only lengthen the queue in which theirs wait.
-    if (this.isRelayed && this.#witnessesAwaitedMs() > overdueMs) return flight.seenBytes
+    if (this.isRelayed && this.#representativesAwaitedMs() > overdueMs) return flight.seenBytes
     const sizes = { windowBytes: this.#flightBytesMax, bufferBytes: this.#options.bufferBytes / this.#streams }
     return flight.drainedBytes({ overdueMs, bytesPerMs: this.#silentBytesPerMs(), ...sizes }, nowMs)
   }

@@ -97,8 +97,8 @@ test('under writes, all four keys are replaced and the group grows to seven; the
     if (name === 'a') expect(await group.reconfigure(others, homes)).toMatchObject({ code: 0 })
     else {
       for (const each of others) group.running.get(each)!.command({ op: 'reconfigure', members: group.list, id: name })
-      const witness = group.running.get(others[0])!
-      await witness.until(() => witness.of('reconfigured').some(({ id }) => id === name))
+      const bystander = group.running.get(others[0])!
+      await bystander.until(() => bystander.of('reconfigured').some(({ id }) => id === name))
     }
     await group.start(name)
     await old.until(() => old.of('error').some(({ code }) => code === 'ERR_TUTTI_REMOVED'))

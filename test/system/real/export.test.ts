@@ -81,27 +81,27 @@ describe.each([redis, nats])('$program', server => {
         return member
       }
       await Promise.all(['a', 'b', 'c'].map(name => start(name).sees(3)))
-      const witness = members.get(members.get('a')!.view[2])!
+      const bystander = members.get(members.get('a')!.view[2])!
       for (const round of [1, 2]) {
-        const before = witness.received.length
+        const before = bystander.received.length
         for (const member of members.values())
           member.type(Array.from({ length: MESSAGES }, (_, i) => `${member.name} ${round} ${i}`))
-        const count = () => witness.received.length - before
+        const count = () => bystander.received.length - before
         await expect.poll(count).toBeGreaterThan(MESSAGES)
-        const [leader] = witness.view
+        const [leader] = bystander.view
         await members.get(leader)!.kill()
-        await witness.sees(2)
+        await bystander.sees(2)
         await start(leader).sees(3)
       }
-      const others = [...members.values()].filter(member => member !== witness)
+      const others = [...members.values()].filter(member => member !== bystander)
       expect(await Promise.all(others.map(member => member.end()))).toEqual([0, 0])
-      expect(await witness.end()).toBe(0)
+      expect(await bystander.end()).toBe(0)
 
       const client = await server.connect(host.url)
       const stored = await client.read()
       await client.close()
       expect(stored.length).toBeGreaterThan(3 * MESSAGES)
-      expect(stored).toEqual(witness.received)
+      expect(stored).toEqual(bystander.received)
     })
 
     test('has a message when the members have ended', async () => {

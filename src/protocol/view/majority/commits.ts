@@ -85,20 +85,21 @@ export class Commits {
   /**
    * Another member has reported on this one's stream. Congestion control follows the fastest majority: what that has
    * seen counts as seen by all, so only flow control waits for a laggard. A relayed stream also follows the faster of
-   * its witnesses.
+   * its representatives.
    */
   onReport(reporter: number): void {
     const { out, topology } = this.#options
     const { congestion } = out.throttle
     if (!congestion) return
-    const { flight, witnesses } = congestion
+    const { flight, representatives } = congestion
     const { seen } = flight
     // A sender that is a majority by itself follows its fastest receiver.
     let reached = earlier(
       this.#majority.reached(rank => seen.of(rank), seen.min),
       seen.of(reporter),
     )
-    if (congestion.isRelayed) reached = earlier(reached, witnesses!.ranks.map(rank => seen.of(rank)).reduce(later))
+    if (congestion.isRelayed)
+      reached = earlier(reached, representatives!.ranks.map(rank => seen.of(rank)).reduce(later))
     if (reached === seen.min) return
     for (let rank = 0; rank < topology.size; rank++) flight.onReport(rank, reached, undefined, UNTIMED)
   }

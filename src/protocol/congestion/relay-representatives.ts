@@ -1,4 +1,4 @@
-/** How often the witnesses are chosen again. */
+/** How often the representatives are chosen again. */
 const REVIEW_MS = 100
 const NONE: readonly number[] = []
 
@@ -6,9 +6,9 @@ const NONE: readonly number[] = []
  * Two receivers that stand for all those to which a server relays a stream. Their copies wait in one queue at that
  * server, which the reports of the other receivers do not show. If both are late, that queue is the cause.
  *
- * A single relayed receiver needs no witness: its copies take no more of the server's link than the sender does.
+ * A single relayed receiver needs no representative: its copies take no more of the server's link than the sender does.
  */
-export class RelayWitnesses {
+export class RelayRepresentatives {
   /** Two ranks, or none. */
   ranks = NONE
   readonly #size: number
