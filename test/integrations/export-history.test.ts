@@ -142,7 +142,7 @@ describe('with logs, an export whose backlog has overflowed', () => {
     await expectComplete(world, 'd')
   })
 
-  test('keeps no follower open while the stream rejects messages', SLOW, async () => {
+  test('keeps no tailer open while the stream rejects messages', SLOW, async () => {
     const world = await fallenBehind(1, {}, 'a')
     const follow = vi.spyOn(world.groups.a.internals.feed, 'follow')
     world.stream.isDown = false
@@ -181,12 +181,12 @@ describe('with logs, an export whose backlog has overflowed', () => {
     await world.send('a', 1)
     expect(await world.recover('abc')).toEqual(['flushed', 'flushed', 'flushed'])
     const channel = world.groups.a.channel('orders').channelId
-    const follower = world.groups.a.internals.feed.follow({ channel }, 'start')
+    const tailer = world.groups.a.internals.feed.follow({ channel }, 'start')
     const logged: number[] = []
     await world.runUntil(() => {
-      for (let each = follower.shift(); each !== undefined; each = follower.shift())
+      for (let each = tailer.shift(); each !== undefined; each = tailer.shift())
         logged.push(Number(Buffer.from(each.bytes.subarray(each.start, each.end)).toString()))
-      return follower.isCurrent
+      return tailer.isCurrent
     })
     expect(logged.filter(number => number < 1_000_000)).toEqual(world.sent)
     expect([world.stored, world.failures]).toEqual([logged, []])

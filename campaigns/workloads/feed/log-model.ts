@@ -15,7 +15,7 @@ interface LoggedView {
 
 /**
  * The group's history, from the records that its members append to their logs. It forgets nothing, and shares no code
- * with the archive or the followers.
+ * with the archive or the tailers.
  */
 export class LogModel {
   /** By tag. */

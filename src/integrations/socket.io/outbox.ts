@@ -23,7 +23,7 @@ interface Held {
   /** Undefined if clients cannot recover the event. */
   readonly to: Target | undefined
   readonly write: (recipients: readonly Socket[]) => void
-  readonly followers: (() => void)[]
+  readonly afterWrite: (() => void)[]
   /** The memory that is free again once the event is written. */
   bytes: number
   isOrdered: boolean
@@ -50,7 +50,7 @@ export class SocketOutbox {
 
   /** Holds an event until the returned function has been called, and all earlier events have been written. */
   hold(recipients: readonly Socket[], to: Target | undefined, bytes: number, write: Held['write']): () => void {
-    const held: Held = { recipients: [], to, write, followers: [], bytes: 0, isOrdered: false }
+    const held: Held = { recipients: [], to, write, afterWrite: [], bytes: 0, isOrdered: false }
     for (const socket of recipients) this.#address(held, socket)
     if (this.#last === undefined) this.#first = held
     else this.#last.next = held
@@ -72,7 +72,7 @@ export class SocketOutbox {
     }
     for (const [held, batch] of batches) {
       if (held === undefined) write(batch)
-      else held.followers.push(() => write(batch))
+      else held.afterWrite.push(() => write(batch))
     }
     batches.delete(undefined)
     if (batches.size > 0) this.#count(bytes)
@@ -80,7 +80,7 @@ export class SocketOutbox {
 
   /** Resolves when the events that are held now have been written. */
   drained(): Promise<void> {
-    return new Promise(resolve => (this.#last === undefined ? resolve() : this.#last.followers.push(resolve)))
+    return new Promise(resolve => (this.#last === undefined ? resolve() : this.#last.afterWrite.push(resolve)))
   }
 
   /** Writes all events without waiting for their order. */
@@ -135,7 +135,7 @@ export class SocketOutbox {
     this.#bytes -= held.bytes
     if (held.next === undefined) this.#last = undefined
     held.write(held.recipients)
-    for (const follower of held.followers) follower()
+    for (const run of held.afterWrite) run()
     for (const socket of held.recipients) {
       if (this.#lastOf.get(socket) !== held) continue
       this.#lastOf.delete(socket)
@@ -153,7 +153,7 @@ export class SocketOutbox {
       const parts = this.#nsp.server.encoder
         .encode({ ...packet, nsp: this.#nsp.name })
         .map(part => (part instanceof Uint8Array ? Buffer.from(part) : part))
-      held.followers.push(() => socket.client.writeToEngine(parts, { ...flags, compress: flags.compress !== false }))
+      held.afterWrite.push(() => socket.client.writeToEngine(parts, { ...flags, compress: flags.compress !== false }))
       this.#count(parts.reduce((sum: number, part) => sum + lengthOf(part), 0))
     }
     const waits = waitsOf(socket.conn)

@@ -35,7 +35,7 @@ export interface PeerResolverOptions {
 }
 
 /** The port that sends to the peers. */
-interface Follower {
+interface PeerSender {
   readonly endpoint: Endpoint
   setPeers(peers: readonly Endpoint[]): void
 }
@@ -91,7 +91,7 @@ export class PeerResolver {
   }
 
   /** From now on, passes the endpoints to the port after each look-up. */
-  follow(port: Follower): void {
+  follow(port: PeerSender): void {
     if (this.#list === undefined && this.#names.size === 0) return
     this.#onChanged = () => {
       const { address } = port.endpoint
@@ -167,7 +167,7 @@ export class PeerResolver {
     return problems.join('; ')
   }
 
-  #tick(port: Follower): void {
+  #tick(port: PeerSender): void {
     this.#report(port)
     if (++this.#ticks < this.#intervalTicks) return
     this.#ticks = 0
@@ -179,7 +179,7 @@ export class PeerResolver {
     for (const lookup of this.#lookups) void lookup.refresh()
   }
 
-  #report({ endpoint }: Follower): void {
+  #report({ endpoint }: PeerSender): void {
     const failures = new Map<Lookup<unknown> | string, TuttiError>()
     for (const lookup of this.#lookups) {
       const { failure, failedMs, hasSucceeded } = lookup

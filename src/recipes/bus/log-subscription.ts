@@ -3,8 +3,8 @@ import type { Channel } from 'tutti'
 import { aborted, NOTHING, onAbort } from '../../base/async.js'
 import { type Reader, traceBody } from '../../base/reader.js'
 import { cursorOf, suffixOf } from '../../services/feed/cursor.js'
-import type { Follower, FollowerOrigin } from '../../services/feed/follower.js'
 import type { Entry } from '../../services/feed/messages.js'
+import type { Tailer, TailerOrigin } from '../../services/feed/tailer.js'
 import { TopicCache } from '../../services/machines/topic-cache.js'
 import { ValueReader } from '../../services/msgpack/reader.js'
 import { checkOrigin } from './origin.js'
@@ -26,14 +26,14 @@ export class LogSubscription implements CursorSubscription, Reader {
   progress = 0
   tookLastAtMs = 0
   readonly #pattern: string
-  readonly #origin: FollowerOrigin
+  readonly #origin: TailerOrigin
   readonly #tailMax: number | undefined
   readonly #topics = new TopicCache((topic, head) => ({ topic: topic as string, head }))
   /** Resolves when it is open or closed. */
   readonly #opening = Promise.withResolvers<void>()
   readonly #cleanups: (() => void)[]
   /** Undefined while the member is joining. */
-  #open: { readonly channel: Channel; readonly follower: Follower } | undefined
+  #open: { readonly channel: Channel; readonly tailer: Tailer } | undefined
   /** The calls of `next` that wait, and the last one of them. */
   #waiting = 0
   #lastWait: Promise<unknown> = Promise.resolve()
@@ -55,8 +55,7 @@ export class LogSubscription implements CursorSubscription, Reader {
 
   get cursor(): string | undefined {
     const origin = this.#origin
-    const position =
-      this.#open?.follower.position ?? (typeof origin === 'object' && 'tag' in origin ? origin : undefined)
+    const position = this.#open?.tailer.position ?? (typeof origin === 'object' && 'tag' in origin ? origin : undefined)
     return position && cursorOf(position)
   }
 
@@ -65,19 +64,19 @@ export class LogSubscription implements CursorSubscription, Reader {
   }
 
   get isBehind(): boolean {
-    return this.isBusy || (this.#isIterated && this.#waiting > 0 && this.#open?.follower.hasUntaken === true)
+    return this.isBusy || (this.#isIterated && this.#waiting > 0 && this.#open?.tailer.hasUntaken === true)
   }
 
   /** @throws TuttiError if the group has no logs */
   open(channel: Channel): void {
     const { feed, readers } = channel.group.internals
     const selection = { channel: channel.channelId, bus: { name: channel.name, pattern: this.#pattern } }
-    const follower = feed.follow(selection, this.#origin, this.#tailMax)
-    this.#open = { channel, follower }
+    const tailer = feed.follow(selection, this.#origin, this.#tailMax)
+    this.#open = { channel, tailer }
     this.#cleanups.push(
       readers.add(() => [this]),
       // A member that leaves waits for the message in the loop, but not until the loop has read a long past.
-      channel.group.internals.beforeLeaving(() => void (follower.isLive || follower.close())),
+      channel.group.internals.beforeLeaving(() => void (tailer.isLive || tailer.close())),
     )
     this.#opening.resolve()
   }
@@ -107,7 +106,7 @@ export class LogSubscription implements CursorSubscription, Reader {
   close(): void {
     this.#isClosed = true
     this.#isIterated = false
-    this.#open?.follower.close()
+    this.#open?.tailer.close()
     this.#opening.resolve()
     for (const cleanup of this.#cleanups.splice(0)) cleanup()
   }
@@ -126,7 +125,7 @@ export class LogSubscription implements CursorSubscription, Reader {
       if (this.#open === undefined) await this.#opening.promise
       else if (isSpent) await this.#open.channel.group.internals.budget.renewed()
       let result = this.#take()
-      for (; result === undefined; result = this.#take()) await this.#open!.follower.changed()
+      for (; result === undefined; result = this.#take()) await this.#open!.tailer.changed()
       const error = this.#error
       this.#error = undefined
       if (error !== undefined) throw error
@@ -141,15 +140,15 @@ export class LogSubscription implements CursorSubscription, Reader {
   #take(): Result | undefined {
     if (this.#isClosed) return DONE
     if (this.#open === undefined) return undefined
-    const { channel, follower } = this.#open
+    const { channel, tailer } = this.#open
     try {
-      for (let entry = follower.shift(); entry !== undefined; entry = follower.shift()) {
+      for (let entry = tailer.shift(); entry !== undefined; entry = tailer.shift()) {
         const value = this.#messageOf(entry)
         this.progress++
         if (value !== undefined) return { done: false, value }
         channel.countMalformed()
       }
-      if (!follower.isEnded) return undefined
+      if (!tailer.isEnded) return undefined
       this.close()
     } catch (error) {
       this.fail(error)

@@ -2,10 +2,10 @@ import { inspect, types } from 'node:util'
 import { TuttiError } from 'tutti'
 import { asMs } from '../../base/input/quantities.js'
 import { positionOf } from '../../services/feed/cursor.js'
-import type { FollowerOrigin } from '../../services/feed/follower.js'
+import type { TailerOrigin } from '../../services/feed/tailer.js'
 
 /** Reads the option `from` of a subscription. Returns undefined if it is malformed. */
-export function originOf(from: unknown): FollowerOrigin | undefined {
+export function originOf(from: unknown): TailerOrigin | undefined {
   if (from === 'start' || from === 'now') return from
   if (types.isDate(from)) return Number.isNaN(from.getTime()) ? undefined : { timeOfDayMs: from.getTime() }
   if (typeof from !== 'string') return undefined
@@ -15,7 +15,7 @@ export function originOf(from: unknown): FollowerOrigin | undefined {
 }
 
 /** `undefined` is refused, because it is what a store returns that has no cursor yet. */
-export function checkOrigin(from: unknown): FollowerOrigin {
+export function checkOrigin(from: unknown): TailerOrigin {
   const origin = originOf(from)
   if (origin !== undefined) return origin
   const wanted = `from must be a cursor, 'start', 'now', an age such as '1h', or a Date, not ${inspect(from, { depth: 0 })}`

@@ -4,7 +4,7 @@ import { type ChannelId, isSameChannel } from '../../wire/channel-id.js'
 import { channelTag } from '../../wire/channel-tags.js'
 import { TOPIC_CHANGE, TOPICS_PREFIX, type TopicChange } from '../machines/topics.js'
 import { REPLICAS_CHANNEL, TO_ALL } from '../replica/messages.js'
-import type { Follower } from './follower.js'
+import type { Tailer } from './tailer.js'
 
 /** A message of a bus's channel, or a change of its retained values. */
 export type Content = Uint8Array | TopicChange
@@ -76,26 +76,26 @@ export class SentMessages {
    * here, or less. It rejects if the log cannot be read, and resolves to false if this member closes first.
    * @param lastToken  of the last message of any sender that this member has delivered
    */
-  endStint(lastToken: number): (follow: (channel: ChannelId, token: number) => Follower) => Promise<boolean> {
+  endStint(lastToken: number): (follow: (channel: ChannelId, token: number) => Tailer) => Promise<boolean> {
     this.prune()
     const token = this.#arrived.size > 0 ? this.#arrived.first!.token - 1 : lastToken
     const messages = [...this.#arrived.takeAll(), ...this.#expected.takeAll()]
     return async follow => {
       const expected = new Fifo(messages.filter(({ state }) => state !== 'absent'))
       for (const message of expected.peek()) message.state = 'expected'
-      const follower = follow(this.channel, token)
+      const tailer = follow(this.channel, token)
       try {
         while (expected.size > 0) {
-          const entry = follower.shift()
+          const entry = tailer.shift()
           if (entry !== undefined)
             this.#match(expected, entry.bytes.subarray(entry.start, entry.end), entry.source.tokenBase + entry.index)
-          else if (follower.isEnded) return false
-          else if (follower.isCurrent) break
-          else await follower.changed()
+          else if (tailer.isEnded) return false
+          else if (tailer.isCurrent) break
+          else await tailer.changed()
         }
         return true
       } finally {
-        follower.close()
+        tailer.close()
       }
     }
   }

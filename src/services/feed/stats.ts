@@ -1,6 +1,6 @@
 import type { Extent, Position } from '../../base/archive.js'
 import type { HistoryStats, SubscriptionStats } from '../../base/types.js'
-import type { Follower } from './follower.js'
+import type { Tailer } from './tailer.js'
 
 export function historyStatsOf(extent: Extent | undefined, timeOfDayMs: number): HistoryStats | null {
   if (extent === undefined) return null
@@ -10,8 +10,8 @@ export function historyStatsOf(extent: Extent | undefined, timeOfDayMs: number):
 }
 
 /** One whose distance is unknown comes first, because it may be the one that is stuck. */
-export function subscriptionStatsOf(followers: Iterable<Follower>, durable: Position | undefined): SubscriptionStats[] {
-  const stats = [...followers].flatMap(({ selection: { bus }, position }) => {
+export function subscriptionStatsOf(tailers: Iterable<Tailer>, durable: Position | undefined): SubscriptionStats[] {
+  const stats = [...tailers].flatMap(({ selection: { bus }, position }) => {
     const behind = durable && position ? Math.max(0, durable.index - position.index) : null
     return bus ? { bus: bus.name, pattern: bus.pattern, behind } : []
   })

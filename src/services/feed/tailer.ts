@@ -1,4 +1,4 @@
-// A follower always keeps the newest live messages in its tail. What lies between its position and the tail is a hole,
+// A tailer always keeps the newest live messages in its tail. What lies between its position and the tail is a hole,
 // which it reads from a server's log:
 //
 //   taken ──► position │ pages │ hole │ tail: live messages ──► durable │ not yet durable
@@ -19,8 +19,8 @@ import { Tail } from './tail.js'
 /** The next page travels while the reader takes this one. */
 const PAGES_MAX = 2
 
-/** Where a follower begins: after a position or a token, at the oldest message, at its opening, or at a time. */
-export type FollowerOrigin =
+/** Where a tailer begins: after a position or a token, at the oldest message, at its opening, or at a time. */
+export type TailerOrigin =
   | Position
   | { readonly token: number }
   | 'start'
@@ -33,7 +33,7 @@ export interface TokenPosition extends Position {
   readonly token: number
 }
 
-export interface FollowerHost {
+export interface TailerHost {
   readonly clock: Pick<ClockPort, 'now' | 'timeOfDay'>
   /** The last position that this member has delivered in its stint, and the last one that is known to be durable. */
   readonly delivered: TokenPosition | undefined
@@ -41,18 +41,18 @@ export interface FollowerHost {
   /** See `FeedClient.fetch`. */
   fetch(query: PageQuery): Promise<Page | undefined>
   nextTurn(): Promise<void>
-  onClosed(follower: Follower): void
+  onClosed(tailer: Tailer): void
 }
 
 /** Reads the durable messages of a selection from some position on, each once, and holds up no sender. */
-export class Follower {
-  readonly #host: FollowerHost
+export class Tailer {
+  readonly #host: TailerHost
   readonly #selection: Selection
   readonly #selector: Selector
   readonly #tailMax: number
   readonly #openedAtMs: number
-  #origin: FollowerOrigin
-  /** The follower begins no later than after this token. */
+  #origin: TailerOrigin
+  /** The tailer begins no later than after this token. */
   #tokenMax: number
   /** The selected messages up to here have been taken. Undefined until a server has found the origin. */
   #position: Position | undefined
@@ -69,7 +69,7 @@ export class Follower {
   #change: PromiseWithResolvers<void> | undefined
 
   /** @param tailMax  the number of live messages that it keeps, if they fit into 16 MiB */
-  constructor(host: FollowerHost, selection: Selection, origin: FollowerOrigin, tailMax = Number.POSITIVE_INFINITY) {
+  constructor(host: TailerHost, selection: Selection, origin: TailerOrigin, tailMax = Number.POSITIVE_INFINITY) {
     const isObject = typeof origin === 'object'
     this.#host = host
     this.#selection = selection
