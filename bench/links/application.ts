@@ -1,7 +1,7 @@
 import type { Group, JoinOptions, Message } from 'tutti'
 import { dueMsOf, type FeedLatency, FeedMeter, feedMessage, serialOf } from './feed-meter.js'
 import { Meter, type MeterReading, SMALL_BYTES, SMALL_INTERVAL_MS, smallMessage, type TrafficSource } from './meter.js'
-import { foundersOf, isFeed, LATER_MS, type LinkScenario } from './scenario.js'
+import { isFeed, LATER_MS, type LinkScenario, startersOf } from './scenario.js'
 
 /** A clock that all members share. */
 export interface LinkClock {
@@ -53,7 +53,7 @@ export function joinOptionsOf(scenario: LinkScenario, rank: number): JoinOptions
   if (mode === 'byzantine') return options
   return {
     ...options,
-    expect: foundersOf(scenario),
+    expect: startersOf(scenario),
     order,
     safe: scenario.isSafe,
     quorumMin: 1,

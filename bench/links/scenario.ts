@@ -106,7 +106,7 @@ export function checkScenario(scenario: LinkScenario): void {
   demand(mode !== 'byzantine' || replyBytes === undefined, 'a Byzantine group has no `tell` for replies')
 }
 
-export const foundersOf = ({ members, joinsLast, becomesFar }: LinkScenario): number =>
+export const startersOf = ({ members, joinsLast, becomesFar }: LinkScenario): number =>
   joinsLast || becomesFar === 'joining' ? members - 1 : members
 
 /** Whether the last member has a fault or a limit that the others do not have. */

@@ -16,7 +16,7 @@ import {
   rivalHostOf,
 } from './application.js'
 import { figuresOf, type LinkFigures } from './figures.js'
-import { bytesPerMsOf, checkScenario, foundersOf, LATER_MS, type LinkScenario } from './scenario.js'
+import { bytesPerMsOf, checkScenario, LATER_MS, type LinkScenario, startersOf } from './scenario.js'
 import { distance, disturb } from './simulated-faults.js'
 
 export interface SimulatedLinkOptions {
@@ -46,7 +46,7 @@ export async function simulateLinks(scenario: LinkScenario, options: SimulatedLi
   const last = members - 1
   const form = async (name: string, hostOf: (rank: number) => number): Promise<Group[]> => {
     const joined = await sim.until(
-      Promise.all(ranksBelow(foundersOf(scenario)).map(rank => join(name, rank, hostOf(rank)))),
+      Promise.all(ranksBelow(startersOf(scenario)).map(rank => join(name, rank, hostOf(rank)))),
     )
     if (scenario.joinsLast && becomesFar !== 'joining') joined.push(await sim.until(join(name, last, hostOf(last))))
     return joined

@@ -103,7 +103,7 @@ export function sizeOf({ votersMax, servers }: ClusterOptions, random: SeededRan
 }
 
 /** Whether the servers that a new lineage waits for are all processes that can vote, so that no merge can lose data. */
-export const hasAllFounders = ({ servers, votersMax }: ClusterOptions, hasLogs: boolean): boolean =>
+export const hasAllStakeholders = ({ servers, votersMax }: ClusterOptions, hasLogs: boolean): boolean =>
   servers !== undefined && !hasLogs && votersMax === undefined
 
 /** Combines the options of the cluster with an application's own. */

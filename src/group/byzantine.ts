@@ -89,9 +89,9 @@ function rosterIn({ roster, previous, position }: Ledger, listed: Roster, name: 
 function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices {
   const { listed, journal } = membership
   const { context, registry, events, disk, transferListener, onLogError } = host
-  const founders = journal?.ledger.founders ?? listed
+  const genesis = journal?.ledger.genesis ?? listed
   const channel = registry.channel(BYZANTINE_STATES_CHANNEL)
-  const replicas = new ByzantineReplicas(channel, context, founders, membership, host.memory)
+  const replicas = new ByzantineReplicas(channel, context, genesis, membership, host.memory)
   const reconfigurer = registry.register(MEMBERS_CHANNEL, channel => new Reconfigurer(channel, context, listed))
   const transfer = new CheckpointTransfer(replicas, context, events, transferListener)
   const warnings = new LogWarnings(context.options)

@@ -8,10 +8,10 @@ import type { SendManager } from '../runtime/send-manager.js'
 import type { ServiceRegistry } from '../runtime/service-registry.js'
 import type { Transfer } from '../runtime/transfer.js'
 import type { Pending, Waiting } from '../runtime/wait-monitor.js'
-import { awaitsFounders, hasFounders } from '../wire/founders.js'
 import { mayConfirm } from '../wire/minority.js'
 import { outdatedGroup } from '../wire/release.js'
 import { holdsSeat } from '../wire/seats.js'
+import { awaitsStakeholders, hasStakeholders } from '../wire/stakeholders.js'
 import { awaitsSeat } from '../wire/topology.js'
 import { type AgreedView, headcount, lacksVoters } from '../wire/view-codec.js'
 import { networkAdvice, portsFrom } from './network-advice.js'
@@ -49,11 +49,11 @@ const expectedBy = ({ expect, byzantine }: CheckedOptions, view: AgreedView): nu
   byzantine === undefined ? expect : Math.min(expect, view.members.length)
 
 /**
- * Whether `join` must wait for more members than this view has. It does not wait until the founders have exchanged
+ * Whether `join` must wait for more members than this view has. It does not wait until the stakeholders have exchanged
  * their data, because a member gives its `state` away only after its `join`.
  */
 export const lacksMembers = (options: CheckedOptions, view: AgreedView): boolean =>
-  headcount(view) < expectedBy(options, view) || (awaitsFounders(view) && !hasFounders(view))
+  headcount(view) < expectedBy(options, view) || (awaitsStakeholders(view) && !hasStakeholders(view))
 
 /**
  * A member with another secret looks like one that is down or behind a firewall, and `reform` would then split the
@@ -96,9 +96,9 @@ const absentNeighbours = (call: Waiting['call'], neighbours: Neighbours | undefi
   neighbours?.remedy === undefined ? null : { call, reason: 'state', members: [], remedy: neighbours.remedy }
 
 /** Names only remedies that work: a group without a past cannot be re-formed. */
-function tooFewFounders(call: Waiting['call'], view: AgreedView, context: MemberContext): Pending {
+function tooFewStakeholders(call: Waiting['call'], view: AgreedView, context: MemberContext): Pending {
   const { servers } = view
-  if (hasFounders(view)) {
+  if (hasStakeholders(view)) {
     const remedy =
       'all servers are present, and are comparing their data. If this lasts, check whether one of them hangs'
     return { call, reason: 'members', members: [], remedy }
@@ -118,7 +118,7 @@ function tooFewFounders(call: Waiting['call'], view: AgreedView, context: Member
 function tooFewVoters(call: Waiting['call'], context: MemberContext): Pending | null {
   const { options, engine } = context
   if (call !== 'send' || engine.view === null) return null
-  if (awaitsFounders(engine.view)) return tooFewFounders(call, engine.view, context)
+  if (awaitsStakeholders(engine.view)) return tooFewStakeholders(call, engine.view, context)
   if (!mayConfirm(engine.view)) {
     const remedy =
       `this member's group has only ${headcount(engine.view)} of ${engine.view.servers} \`servers\`, so it has no ` +
@@ -166,8 +166,8 @@ function blocked(call: Waiting['call'], context: MemberContext, transfer: Transf
     return { call, ...blocker, remedy }
   }
   if (blocker === null) return null
-  if (blocker.reason === 'members' && engine.view && awaitsFounders(engine.view))
-    return tooFewFounders(call, engine.view, context)
+  if (blocker.reason === 'members' && engine.view && awaitsStakeholders(engine.view))
+    return tooFewStakeholders(call, engine.view, context)
   if (blocker.reason === 'search' && (options.witness || !options.voter)) {
     const who = options.witness ? 'a witness' : 'a client (voter: false)'
     const mayServe = options.witness && options.log !== undefined && options.servers !== undefined

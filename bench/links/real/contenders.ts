@@ -2,7 +2,7 @@ import { keysOf } from '../../harness/keys.js'
 import type { Lan } from '../../harness/namespaces/lan.js'
 import { asRival, memberName, ranksBelow, rivalHostOf, sourceOf } from '../application.js'
 import { SOURCES } from '../meter.js'
-import { foundersOf, type LinkScenario } from '../scenario.js'
+import { type LinkScenario, startersOf } from '../scenario.js'
 import { forkPlayer, type LinkPlayer, playerAfter } from './player.js'
 import type { TcpSettings } from './tcp-process.js'
 import type { TuttiSettings } from './tutti-process.js'
@@ -31,8 +31,8 @@ function groupOf(group: string, scenario: LinkScenario, lan: Lan, hostOf: (rank:
       lan.launcher(hostOf(rank)),
     )
   }
-  const founders = ranksBelow(foundersOf(scenario)).map(fork)
-  return [...founders, ...ranks.slice(founders.length).map(rank => playerAfter(founders, () => fork(rank)))]
+  const starters = ranksBelow(startersOf(scenario)).map(fork)
+  return [...starters, ...ranks.slice(starters.length).map(rank => playerAfter(starters, () => fork(rank)))]
 }
 
 /** The best case for TCP: each sender serves only the last member. Measure it in the scenario `asTcp`. */

@@ -56,7 +56,7 @@ export class Shop implements Application {
   readonly started: Promise<boolean>
   readonly #process: HostProcess
   readonly #stage: BackpressureStage
-  /** The founders that stay. Calls name only these. */
+  /** The starters that stay. Calls name only these. */
   readonly #servers: readonly string[]
   #group!: Group
   #map!: ReplicatedMap<number>
@@ -66,11 +66,11 @@ export class Shop implements Application {
 
   constructor(process: HostProcess, stage: BackpressureStage, restoresSlowly: boolean) {
     const name = process.host
-    const { founders, leaver } = stage.plan
+    const { starters, leaver } = stage.plan
     this.name = name
     this.#process = process
     this.#stage = stage
-    this.#servers = founders.filter(founder => founder !== leaver)
+    this.#servers = starters.filter(starter => starter !== leaver)
     const isPermanent = this.#servers.includes(name)
     this.reception = {
       member: name,
@@ -152,7 +152,7 @@ export class Shop implements Application {
       case 'lock':
         return run([own], () => this.#hold(this.#maySend ? name : 'free', 1))
       case 'import':
-        return run([own, ...plan.founders.map(holder => pathOf(holder))], () =>
+        return run([own, ...plan.starters.map(holder => pathOf(holder))], () =>
           this.#hold('import', isInLoop ? 2 : random.pick([2, 10, 40])),
         )
       case 'call':

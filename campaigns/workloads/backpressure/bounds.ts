@@ -21,7 +21,7 @@ export function unreadBytesMax(plan: BackpressurePlan, name: string, members: nu
   const allowancesBytes = 3 * Math.max(readAheadBytes(plan), 2 * sharedBytes) + excessBytes
   // A joiner keeps as much while the snapshot waits for a reader.
   const awaitsReader =
-    plan.hasState && !plan.founders.includes(name) && readers.some(({ stream }) => stream === 'group')
+    plan.hasState && !plan.starters.includes(name) && readers.some(({ stream }) => stream === 'group')
   const aheadBytes = readsAhead || awaitsReader ? allowancesBytes : 0
   // Two windows of each sender: of this view, and of earlier ones. `heldBytesMax` is for a joiner, and for former
   // members.

@@ -36,10 +36,10 @@ export type BacklogStep = 'calls' | 'visit' | 'join' | 'leave' | 'pause' | 'mara
 
 export interface BackpressurePlan {
   /** The members at the start, oldest first. */
-  readonly founders: readonly string[]
-  /** The founder that the step `leave` removes. No call names it. */
+  readonly starters: readonly string[]
+  /** The starter that the step `leave` removes. No call names it. */
   readonly leaver: string | undefined
-  /** Founders that make no calls, so that nothing is read ahead for them. */
+  /** Starters that make no calls, so that nothing is read ahead for them. */
   readonly passive: readonly string[]
   readonly limits: { readonly windowBytesMax: number; readonly waitingSendsMax: number; readonly heldBytesMax: number }
   readonly votersMax: number | undefined
@@ -64,9 +64,9 @@ export function planOf(random: SeededRandom, options: ClusterOptions): Backpress
   const sizes = votersMax ? [5, 6] : [2, 3, 3, 4, 5]
   const isFixed = theme !== 'mix' && votersMax === undefined && servers === undefined
   const size = isFixed ? 3 : sizeOf(options, random, sizes)
-  const founders = namesOf(size)
-  const leaver = size > 3 && random.chance(0.5) ? random.pick(founders) : undefined
-  const stayers = founders.filter(name => name !== leaver)
+  const starters = namesOf(size)
+  const leaver = size > 3 && random.chance(0.5) ? random.pick(starters) : undefined
+  const stayers = starters.filter(name => name !== leaver)
   const hasLogs = logs ?? random.chance(0.2)
   const limits = {
     windowBytesMax: KIB * (theme === 'mix' ? random.pick([16, 16, 32, 64]) : 16),
@@ -92,7 +92,7 @@ export function planOf(random: SeededRandom, options: ClusterOptions): Backpress
   if (leaver !== undefined) insert('leave')
   if (hasState || random.chance(0.2)) insert('join')
   return {
-    founders,
+    starters,
     leaver,
     passive: isPassive ? [name] : [],
     limits,

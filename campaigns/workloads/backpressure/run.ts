@@ -46,13 +46,13 @@ class BackpressureRun {
   constructor(seed: number, options: ClusterOptions) {
     const random = new SeededRandom(seed).fork().fork()
     const plan = planOf(random, options)
-    const { founders, limits, votersMax, loss } = plan
+    const { starters, limits, votersMax, loss } = plan
     this.#cluster = new SimCluster(
       seed,
       { ...options, votersMax, logs: plan.hasLogs },
       {
         group: 'shop',
-        hosts: founders,
+        hosts: starters,
         network: { loss },
         run: process => new Shop(process, this.#stage, this.#slowJoiners.has(process.host)),
       },
@@ -73,7 +73,7 @@ class BackpressureRun {
     const join = { limits, failureTimeoutMs, ...(options.confirm === 'majority' && { slowMember: PATIENT }) }
     const operations = new Operations(this.#cluster, history, limits.waitingSendsMax)
     this.#stage = { sim, random, plan, join, history, operations, relief: this.#relief.promise }
-    this.#members = this.#membersMax = founders.length
+    this.#members = this.#membersMax = starters.length
   }
 
   play(): Promise<Verdict> {
@@ -98,7 +98,7 @@ class BackpressureRun {
 
   async #found(): Promise<void> {
     const { sim, plan } = this.#stage
-    const [first, ...others] = plan.founders
+    const [first, ...others] = plan.starters
     const founding = this.#start(first).started
     // With `servers`, the first one cannot join alone.
     if (this.#cluster.options.servers === undefined)
@@ -106,8 +106,8 @@ class BackpressureRun {
     await sim.until(Promise.all([founding, ...others.map(name => this.#start(name).started)]))
     // Let the read-ahead that these calls have started come to an end.
     await sim.run(200)
-    for (const founder of this.#cluster.applications)
-      if (!plan.passive.includes(founder.name)) this.#callers.add(founder)
+    for (const starter of this.#cluster.applications)
+      if (!plan.passive.includes(starter.name)) this.#callers.add(starter)
   }
 
   /** Runs the steps. The readers keep stalling until each call that need not wait for them has ended or is late. */

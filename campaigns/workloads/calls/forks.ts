@@ -48,7 +48,7 @@ export class ForkTracker {
     this.#sinceQuorumLoss = undefined
   }
 
-  /** The answer depends on the lineage alone, so its founders and those who join it later are compared. */
+  /** The answer depends on the lineage alone, so its first members and those who join it later are compared. */
   #forkOf({ lineage, primary }: View): string | undefined {
     const isMisled = !this.#hasServers && misledStartOf(lineage, this.#trace) !== undefined
     return !primary || isMisled ? lineage : undefined

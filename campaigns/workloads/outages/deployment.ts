@@ -79,8 +79,8 @@ export class Deployment {
   /** Whether one more empty log is safe. Enough of them found a second history, which the rules cannot prevent. */
   get takesBlankDisk(): boolean {
     const { hasLogs, size, servers } = this.plan
-    const founders = size === 'servers' ? servers : majorityOf(servers)
-    return !hasLogs || this.voters.filter(({ isBlank }) => isBlank).length + 1 < founders
+    const stakeholders = size === 'servers' ? servers : majorityOf(servers)
+    return !hasLogs || this.voters.filter(({ isBlank }) => isBlank).length + 1 < stakeholders
   }
 
   application({ name }: OutageHost): OutageApplication | undefined {

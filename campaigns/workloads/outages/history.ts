@@ -8,8 +8,8 @@ export interface OutageScope {
   /** How the members state it: with `servers`, with `expect` and `quorumMin` of a majority, or not at all. */
   readonly size: 'servers' | 'quorumMin' | 'none'
   readonly hasLogs: boolean
-  /** See `hasAllFounders`. */
-  readonly hasAllFounders?: boolean
+  /** See `hasAllStakeholders`. */
+  readonly hasAllStakeholders?: boolean
 }
 
 /** A client and a joiner have `voter: false`. A joiner comes only to show that the group admits it. */

@@ -67,24 +67,24 @@ function ruleWithoutLogs(history: OutageHistory, voters: Processes): Ruling {
   const views = voters.flatMap(({ process }) => history.viewAt(process) ?? [])
   const lineages = new Set(views.map(({ lineage }) => lineage))
   const related = history.all('view').filter(({ lineage }) => lineages.has(lineage))
-  const { size, servers, hasAllFounders } = history.scope
-  const lacksFounders = size === 'servers' && voters.length < servers
-  if (lacksFounders && hasAllFounders && related.every(view => sizeOf(view) < servers))
+  const { size, servers, hasAllStakeholders } = history.scope
+  const lacksStakeholders = size === 'servers' && voters.length < servers
+  if (lacksStakeholders && hasAllStakeholders && related.every(view => sizeOf(view) < servers))
     return ruling('wait', 'a new lineage needs all servers')
   if (views.length === 0)
-    return lacksFounders ? ruling('open', 'a server is missing') : ruling('continue', 'all servers begin anew')
+    return lacksStakeholders ? ruling('open', 'a server is missing') : ruling('continue', 'all servers begin anew')
   const newestOf = (all: readonly OutageRecord<'view'>[]): OutageRecord<'view'>[] =>
     [...lineages].map(lineage => all.filter(view => view.lineage === lineage).reduce(later))
   const newest = newestOf(related)
   const holds = (view: OutageRecord<'view'>) => holdsMap(history, view)
-  const mayGoOn = (view: OutageRecord<'view'>) => !lacksFounders || hasWritten(history, view)
+  const mayGoOn = (view: OutageRecord<'view'>) => !lacksStakeholders || hasWritten(history, view)
   if (newest.some(view => hasLivingQuorum(history, view) && holds(view) && mayGoOn(view))) {
     // Rule 10: a member without a quorum does not move to a lighter lineage.
     return count(voters, ({ process }) => !awaitsSilentHost(history, process)) >= history.quorumMin
       ? ruling('continue', 'a quorum of the last view lives')
       : ruling('open', 'the servers that it lacks wait for a silent host')
   }
-  if (lacksFounders) return ruling('open', 'a new lineage may need all servers')
+  if (lacksStakeholders) return ruling('open', 'a new lineage may need all servers')
 
   const missing = [...views, ...newest]
     .flatMap(view => votersOf(history, view))

@@ -1,6 +1,6 @@
 import type { LogOptions } from '../../../src/runtime/join-options.js'
 import type { SeededRandom } from '../../../src/sim/random.js'
-import { type ClusterOptions, hasAllFounders } from '../../cluster/options.js'
+import { type ClusterOptions, hasAllStakeholders } from '../../cluster/options.js'
 import type { OutageScope } from './history.js'
 
 /** The deployment of one run. */
@@ -37,7 +37,7 @@ export function planOf(random: SeededRandom, options: ClusterOptions): OutagePla
     servers,
     size,
     hasLogs,
-    hasAllFounders: size === 'servers' && hasAllFounders({ ...options, servers }, hasLogs),
+    hasAllStakeholders: size === 'servers' && hasAllStakeholders({ ...options, servers }, hasLogs),
     hasUpgrade: release !== undefined && upgrade,
     hasWitness: servers > 2 && random.chance(0.25),
     isServed: false,

@@ -42,8 +42,8 @@ export interface StateScope {
   readonly hosts: number
   readonly hasLogs: boolean
   readonly quorumMin: number
-  /** See `hasAllFounders`. */
-  readonly hasAllFounders?: boolean
+  /** See `hasAllStakeholders`. */
+  readonly hasAllStakeholders?: boolean
   readonly options?: { readonly expect?: number | undefined }
 }
 

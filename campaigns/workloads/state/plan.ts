@@ -1,7 +1,7 @@
 import type { JoinOptions } from '../../../src/runtime/join-options.js'
 import type { SeededRandom } from '../../../src/sim/random.js'
 import { plannedHostOf } from '../../cluster/moves.js'
-import { type ClusterOptions, hasAllFounders, majorityOf, namesOf, sizeOf } from '../../cluster/options.js'
+import { type ClusterOptions, hasAllStakeholders, majorityOf, namesOf, sizeOf } from '../../cluster/options.js'
 import { STATES, type StateName, type StateScope } from './history.js'
 
 /** What the application on one host uses. */
@@ -50,7 +50,7 @@ export function planOf(random: SeededRandom, options: ClusterOptions): StatePlan
   return {
     hosts,
     hasLogs,
-    hasAllFounders: hasAllFounders(options, hasLogs),
+    hasAllStakeholders: hasAllStakeholders(options, hasLogs),
     quorumMin: servers ? majorityOf(servers) : hasQuorumMin ? majority : 1,
     members,
     options: {

@@ -2,7 +2,8 @@
 
 export const PURPOSE = 'tutti-byzantine-1'
 /**
- * A founder that restarts without a log may vote again at these heights of an epoch, so two votes there prove nothing.
+ * A bootstrap voter that restarts without a log may vote again at these heights of an epoch, so two votes there prove
+ * nothing.
  */
 export const FOUNDING_HEIGHTS = 2
 

@@ -75,7 +75,7 @@ const status = struct({
   lineage: id,
   height: count,
   oldest: count,
-  founders: list(id),
+  bootstrapSessions: list(id),
   checkpoints: list(checkpoint, 2),
   convicted: list(count),
   isVoter: flag,
@@ -150,8 +150,8 @@ const checkpointProof = struct({ height: count, statuses: list(signedStatus) })
 const backupHeader = struct({
   group: text,
   takenAtMs: count,
-  foundersGroup: text,
-  founders: list(listedMember),
+  genesisGroup: text,
+  genesisMembers: list(listedMember),
   messageBytesMax: count,
   checkpointBytes: count,
   hasState: flag,
@@ -162,11 +162,11 @@ const journalRecord = struct({
   owner: count,
   voter: optional(voterRecord),
   decision: optional(certified),
-  founders: list(listedMember),
+  genesisMembers: list(listedMember),
   author: omissible(listedMember),
   opening: omissible(position),
   snapshot: optional(snapshotPart),
-  foundersGroup: omissible(text),
+  genesisGroup: omissible(text),
   proof: omissible(checkpointProof),
 })
 

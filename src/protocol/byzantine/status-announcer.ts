@@ -80,7 +80,7 @@ export class StatusAnnouncer {
       lineage: position.lineage,
       height,
       oldest,
-      founders: epoch.peers.all.flatMap(({ founder }) => founder ?? []),
+      bootstrapSessions: epoch.peers.all.flatMap(({ bootstrapSession }) => bootstrapSession ?? []),
       checkpoints: journal?.isEndingEpoch ? [] : checkpoints,
       opening: journal?.isEndingEpoch || !epoch.agreement.isOpen ? undefined : opening,
       convicted: epoch.faults.convicted,

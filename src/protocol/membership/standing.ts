@@ -1,6 +1,6 @@
 import type { MemberReport, ReportedSeat, Standing } from '../../base/types.js'
-import { awaitsFounders } from '../../wire/founders.js'
 import { allSeats } from '../../wire/seats.js'
+import { awaitsStakeholders } from '../../wire/stakeholders.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import type { MembershipOptions } from './effects.js'
 import type { InstalledView } from './installed-view.js'
@@ -17,7 +17,9 @@ export function standingOf(
   const isProvisional = installed !== null && isUnused(installed.view, installed.streams.index)
   // A provisional lineage can still have state, which a survivor or an excluded member has brought along.
   const isBlank =
-    isProvisional && !options.hasChanges() && !(awaitsFounders(installed.view) && options.confirmations.last.token > 0)
+    isProvisional &&
+    !options.hasChanges() &&
+    !(awaitsStakeholders(installed.view) && options.confirmations.last.token > 0)
   return {
     hasQuorum: installed?.hasQuorum === true && !isProvisional,
     isWitness: options.profile.role === 'witness',
@@ -44,7 +46,7 @@ function historyOf(
 
 /** A lineage of survivors has the group's history, although it is provisional until all servers are back. */
 const continuesHistory = (view: AgreedView): boolean =>
-  view.expect === 0 || (awaitsFounders(view) && view.ancestors !== undefined)
+  view.expect === 0 || (awaitsStakeholders(view) && view.ancestors !== undefined)
 
 /** The lineage is provisional, so no application has relied on it. */
 const isUnused = ({ expect, logged }: AgreedView, index: number): boolean => expect > 0 && !(logged && index > 0)

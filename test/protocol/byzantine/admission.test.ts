@@ -94,7 +94,7 @@ describe('B19: empty logs', () => {
     const decision = new Council().certified([3, 3, 3], 0, batchOf(3), true)
     const { encode } = STATUS
     // Only d has this packet size.
-    const lie = { lineage: '0123456789abcdef', height: 6, oldest: 5, founders: [] }
+    const lie = { lineage: '0123456789abcdef', height: 6, oldest: 5, bootstrapSessions: [] }
     vi.spyOn(STATUS, 'encode').mockImplementation(each =>
       encode(each.packetBytes === 1_300 ? { ...each, ...lie } : each),
     )

@@ -277,7 +277,7 @@ describe('an altered backup', () => {
       roster: digestOf(''),
       epoch: ledger.roster.epoch,
       lineage: ledger.position.lineage,
-      members: header.founders,
+      members: header.genesisMembers,
       approvals: [],
     }
     const restored = { ...succession, roster: ledger.roster.digest, restoration: { group: 'g', source: digestOf('') } }
@@ -304,7 +304,7 @@ describe('an altered backup', () => {
     const decisions = [await certify({ height: 1, previous: digestOf(''), author: 0, claims: [] }, roster, list)]
     const forged = {
       ...archive,
-      header: { ...archive.header, founders: roster.members },
+      header: { ...archive.header, genesisMembers: roster.members },
       checkpoint: undefined,
       decisions,
     }

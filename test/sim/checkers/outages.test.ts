@@ -16,7 +16,7 @@ type Step = readonly [process: string, ...OutageObservation[]] | number
 
 const LOGS: OutageScope = { servers: 3, size: 'servers', hasLogs: true }
 const MEMORY: OutageScope = { ...LOGS, hasLogs: false }
-const FOUNDERS: OutageScope = { ...MEMORY, hasAllFounders: true }
+const STAKEHOLDERS: OutageScope = { ...MEMORY, hasAllStakeholders: true }
 const ANY_MAJORITY: OutageScope = { ...MEMORY, size: 'quorumMin' }
 const UNSIZED: OutageScope = { ...MEMORY, size: 'none' }
 
@@ -148,16 +148,16 @@ describe('the oracle', () => {
     ['majorities of both sides of a change', 'continue', LOGS, [...changing, ...cut('a1')]],
     ['a majority of only its new side', 'open', LOGS, [...changing, ...cut('a1', 'c1')]],
     ['a living quorum without logs', 'continue', MEMORY, cut('a1')],
-    ['two rebooted hosts', 'continue', FOUNDERS, [...kill('a1', 'b1'), start('a2'), start('b2')]],
-    ['the same with one process', 'open', FOUNDERS, [...kill('a1', 'b1'), start('a2')]],
+    ['two rebooted hosts', 'continue', STAKEHOLDERS, [...kill('a1', 'b1'), start('a2'), start('b2')]],
+    ['the same with one process', 'open', STAKEHOLDERS, [...kill('a1', 'b1'), start('a2')]],
     ['the same with `quorumMin`', 'continue', ANY_MAJORITY, [...kill('a1', 'b1'), start('a2')]],
     ['a rebooted host and a silent one', 'open', MEMORY, [...kill('a1'), ...cut('b1'), start('a2')]],
-    ['a majority of new processes', 'wait', FOUNDERS, [...cut('a1', 'b1', 'c1'), start('d1'), start('e1')]],
+    ['a majority of new processes', 'wait', STAKEHOLDERS, [...cut('a1', 'b1', 'c1'), start('d1'), start('e1')]],
     ['that majority with `quorumMin`', 'continue', ANY_MAJORITY, [...cut('a1', 'b1', 'c1'), start('d1'), start('e1')]],
     [
       'only new processes',
       'continue',
-      FOUNDERS,
+      STAKEHOLDERS,
       [...cut('a1', 'b1', 'c1'), ...['d1', 'e1', 'f1'].map(each => start(each))],
     ],
     ['three of five killed at once', 'continue', FIVE, kill('a1', 'b1', 'c1')],
@@ -395,8 +395,13 @@ const BROKEN: [checker: string, what: string, OutageScope, Step[]][] = [
   ['no-lost-write', 'a second group beside a waiting holder on a healthy network', UNSIZED, besideWaiting([])],
   ['no-lost-write', 'a merge on a healthy network', MEMORY, replaced([])],
   ['no-lost-write', 'a merge without the event discarded', MEMORY, replaced([network(false)], 'b2 c2', [])],
-  ['no-lost-write', 'a reported loss in a group with all founders', FOUNDERS, replaced([['b2', POSSIBLE_LOSS]])],
-  ['no-lost-write', 'a loss behind a partition in such a group', FOUNDERS, replaced([network(false)])],
+  [
+    'no-lost-write',
+    'a reported loss in a group with all stakeholders',
+    STAKEHOLDERS,
+    replaced([['b2', POSSIBLE_LOSS]]),
+  ],
+  ['no-lost-write', 'a loss behind a partition in such a group', STAKEHOLDERS, replaced([network(false)])],
   ['no-lost-write', 'a possible loss reported by a holder', MEMORY, replaced([['a1', POSSIBLE_LOSS]])],
   [
     'no-lost-write',
@@ -483,8 +488,8 @@ test.for(EXCEPTIONS)('the exception "%s" applies', exception => {
 test.for<[HostRole, string[]]>([
   ['server', []],
   ['client', ['no-lost-write']],
-])('a loss behind a partition in a group with all founders and one more %s', ([role, expected]) => {
-  const { violations } = check(FOUNDERS, replaced([start('d1', { role }), network(false)]))
+])('a loss behind a partition in a group with all stakeholders and one more %s', ([role, expected]) => {
+  const { violations } = check(STAKEHOLDERS, replaced([start('d1', { role }), network(false)]))
   expect(violations.map(({ checker }) => checker)).toEqual(expected)
 })
 

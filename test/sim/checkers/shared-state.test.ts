@@ -116,7 +116,7 @@ const BROKEN: [checker: string, title: string, steps: Step[], scope?: Partial<St
   ['quorum-min', 'a write of a lone member', [['a', view('X', 'a')], ['a', ...set(1)]], MAJORITY],
   ['quorum-min', 'a write just before a view with enough voters', [LONE_CALL, ['a', apply(1), done(1)], ['b', REUNITED], ['a', REUNITED]], MAJORITY],
   ['quorum-min', 'a write beside a view of the others', [LONE_CALL, ['b', view('X', 'bc', 3)], ['a', apply(1), done(1)], ['a', view('X', 'abc', 4)]], MAJORITY],
-  ['no-lost-write', 'a merge in a group with all founders', [['a', ...set(1)], ['c', ...set(2)], LOSS], { hasAllFounders: true }],
+  ['no-lost-write', 'a merge in a group with all stakeholders', [['a', ...set(1)], ['c', ...set(2)], LOSS], { hasAllStakeholders: true }],
   ['no-silent-wait', 'a long silence', [['a', call(1, 'open')], 9_000, ['a', done(1)]]],
   ['healing', 'a call that never settles', [['a', call(1, 'lock'), { type: 'end' }]]],
   ['healing', 'a group that never settles', [['sim', { type: 'unsettled' }]]],

@@ -69,7 +69,7 @@ function excuseOf(history: OutageHistory, write: Confirmed, read: OutageRecord<'
   const outliving = [...holders.keys()].filter(hasOutlived)
   if (outliving.length === 0) return 'write lost with its last holder'
   const isServer = (process: string): boolean => history.all('start', process).some(votes)
-  if (history.scope.hasAllFounders && outliving.some(isServer) && !hadExtraVoter(history)) return undefined
+  if (history.scope.hasAllStakeholders && outliving.some(isServer) && !hadExtraVoter(history)) return undefined
   if (wasPresumedLost(history, write, read, holders)) return 'write lost after a report of a possible loss'
   const rivals = rivalsOf(history, write, read, holders)
   if (wonBehindPartition(history, write, rivals, holders)) return 'write lost to a group that wrote behind a partition'

@@ -8,7 +8,7 @@ const WITNESS_MS = 200
 /**
  * A confirmed write survives while a member that applied it keeps the state open, or the logs have it. A member may
  * lose it in a merge of two groups that both made changes, or by an operator's decision, and then gets its copy in the
- * event `discarded`. With all founders, only the operator's decision is left.
+ * event `discarded`. With all stakeholders, only the operator's decision is left.
  */
 export function* noLostWrite(history: StateHistory): Generator<StateFinding> {
   for (const state of STATES) {
@@ -70,7 +70,7 @@ function excuseOf(
     const view = history.all('view', holder).findLast(view => view.atMs < calledMs)
     return view?.lineage !== lineage || (view!.atMs < write.atMs && wasEstablished(history, write))
   }
-  if (!history.scope.hasAllFounders) {
+  if (!history.scope.hasAllStakeholders) {
     if (history.all('apply').some(isRival)) return 'write lost in a merge'
     if (isTakenForDead(history, holder, write, atMs)) return 'write lost behind a rejecting firewall'
   }

@@ -129,12 +129,12 @@ export class VotingAdmission {
     if (position.numbers[this.#self.rank] > 0) return false
     if (this.#isFirstStart(position, reachable)) return true
     const { quorum, size } = this.#setup.roster
-    const founders =
-      1 + this.#inEpoch(reachable).filter(({ status }) => status!.founders.includes(this.#self.session)).length
-    if (founders < quorum) return false
+    const vouchers =
+      1 + this.#inEpoch(reachable).filter(({ status }) => status!.bootstrapSessions.includes(this.#self.session)).length
+    if (vouchers < quorum) return false
     this.#foundingMs = Math.min(this.#foundingMs, nowMs + FOUNDING_MS)
     const hasWaited = nowMs >= this.#foundingMs && 1 + reachable.length >= this.#self.expect
-    return founders === size || hasWaited || (position.height > 0 && !isJustRestored(position))
+    return vouchers === size || hasWaited || (position.height > 0 && !isJustRestored(position))
   }
 
   /** Why a process that does not vote yet is waiting. Null if it waits for the usual reasons. */
@@ -171,8 +171,8 @@ export class VotingAdmission {
   }
 
   /**
-   * B19: members that have lost their logs vouch for each other just as founders do. But a history that they have
-   * founded has k + 1 honest voters, and one that they have lost has at most k voters left.
+   * B19: members that have lost their logs vouch for each other just as bootstrap voters do. But a history that they
+   * have founded has k + 1 honest voters, and one that they have lost has at most k voters left.
    */
   #lacksHistory(position: CheckpointPosition, reachable: readonly ByzantinePeer[]): boolean {
     const { journal, roster } = this.#setup

@@ -79,8 +79,8 @@ export class ByzantineJournal {
   #isFull = false
   #isClosed = false
   #isInstalling = false
-  /** The next record lists the founders, so that the log opens with a later list in the options. */
-  #areFoundersDue = true
+  /** The next record lists the genesis members, so that the log opens with a later list in the options. */
+  #isGenesisDue = true
   #saves = 0
   #saving = Promise.resolve()
   /** Writes the newest checkpoint again, if that has failed. */
@@ -108,7 +108,7 @@ export class ByzantineJournal {
     this.#owner = owner
     this.#port = port
     this.#written = port.last
-    this.ledger = new Ledger(owner.founders)
+    this.ledger = new Ledger(owner.genesis)
   }
 
   get cutBytes(): number {
@@ -237,7 +237,7 @@ export class ByzantineJournal {
     const { ledger } = this
     const undecided = [...this.blocks]
     this.#saveAgain = undefined
-    this.#areFoundersDue = true
+    this.#isGenesisDue = true
     this.#boundaries.clear()
     this.blocks.clear()
     const first = this.#append(
@@ -331,7 +331,7 @@ export class ByzantineJournal {
     for (const due of this.#boundaries.keys()) if (due <= checkpoint.height) this.#boundaries.delete(due)
     this.#savedHeight = checkpoint.height
     if (this.#phase === 'renewing') return
-    this.#areFoundersDue = true
+    this.#isGenesisDue = true
     // The voter's last record may be among those that the checkpoint replaces.
     this.#append([this.#record(this.voter, null)], false)
     this.#write(checkpoint, upTo, failed)
@@ -373,13 +373,13 @@ export class ByzantineJournal {
     rest?: Partial<Pick<JournalRecord, 'snapshot' | 'proof' | 'opening'>>,
     roster = this.ledger.roster,
   ): LogEntry {
-    const founders = this.#areFoundersDue ? this.#owner.founders.members : []
-    this.#areFoundersDue = false
+    const genesisMembers = this.#isGenesisDue ? this.#owner.genesis.members : []
+    this.#isGenesisDue = false
     const body = JOURNAL_RECORD.encode({
       ...this.#owner.markIn(roster),
       voter,
       decision,
-      founders,
+      genesisMembers,
       snapshot: null,
       ...rest,
     })

@@ -125,7 +125,7 @@ export class Ledger {
   /** The total weight of the entries. */
   weight = 0
   /** The roster of the first epoch. A member that has joined in a later one has the list from its options here. */
-  readonly founders: Roster
+  readonly genesis: Roster
   /** The roster of the next height. */
   roster: Roster
   /** The roster of the previous epoch, if this ledger has passed through it. */
@@ -149,7 +149,7 @@ export class Ledger {
   constructor(roster: Roster) {
     const [numbers, sessions] = [roster.names.map(() => 0), roster.names.map(() => '')]
     const start = { height: 0, digest: '', lineage: '', author: 0, index: 0, weight: 0 }
-    this.founders = this.roster = roster
+    this.genesis = this.roster = roster
     this.position = this.origin = { ...start, numbers, sessions, successions: [], incarnations: [] }
   }
 
@@ -183,15 +183,15 @@ export class Ledger {
 
   rosterAfter(position: CheckpointPosition): Roster {
     const { successions } = position
-    if (successions.length === 0) return this.founders
+    if (successions.length === 0) return this.genesis
     const group = successions.findLast(({ restoration }) => restoration)?.restoration?.group
-    return this.founders.with(successions.at(-1)!.members, epochOf(position), group)
+    return this.genesis.with(successions.at(-1)!.members, epochOf(position), group)
   }
 
   /** The members after a position, by rank. A member keeps its incarnation for as long as it keeps its key. */
   membersAfter({ successions, incarnations }: CheckpointPosition): { name: string; incarnation: string }[] {
-    const names = successions.at(-1)?.members.map(({ name }) => name) ?? this.founders.names
-    return names.map((name, rank) => ({ name, incarnation: incarnations[rank] ?? incarnationOf(this.founders, rank) }))
+    const names = successions.at(-1)?.members.map(({ name }) => name) ?? this.genesis.names
+    return names.map((name, rank) => ({ name, incarnation: incarnations[rank] ?? incarnationOf(this.genesis, rank) }))
   }
 
   /**

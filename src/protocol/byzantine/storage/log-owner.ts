@@ -14,7 +14,7 @@ export const settingsDigest = ({ group, messageBytesMax, checkpointBytes, hasSta
  */
 export class LogOwner {
   /** The roster of the log's records of the first epoch; without any, the one in the options. */
-  readonly founders: Roster
+  readonly genesis: Roster
   readonly #listed: Roster
   readonly #name: string
   readonly #settings: string
@@ -26,26 +26,26 @@ export class LogOwner {
       for (const { type, body } of records) {
         const record = type === RECORD_TYPES.byzantine ? JOURNAL_RECORD.decode(body) : null
         if (record === null) continue
-        if (record.foundersGroup)
-          return new LogOwner(listed.with(record.founders, FIRST_EPOCH, record.foundersGroup), listed, name)
+        if (record.genesisGroup)
+          return new LogOwner(listed.with(record.genesisMembers, FIRST_EPOCH, record.genesisGroup), listed, name)
         digest ??= record.author === undefined ? record.roster : listed.digest
         if (digest === listed.digest) return new LogOwner(listed, listed, name)
-        const founders = record.founders.length > 0 ? listed.with(record.founders, FIRST_EPOCH) : undefined
-        if (founders?.digest === digest) return new LogOwner(founders, listed, name)
+        const genesis = record.genesisMembers.length > 0 ? listed.with(record.genesisMembers, FIRST_EPOCH) : undefined
+        if (genesis?.digest === digest) return new LogOwner(genesis, listed, name)
       }
     }
     return new LogOwner(listed, listed, name)
   }
 
-  constructor(founders: Roster, listed: Roster, name: string) {
-    this.founders = founders
+  constructor(genesis: Roster, listed: Roster, name: string) {
+    this.genesis = genesis
     this.#listed = listed
     this.#name = name
     this.#settings = settingsDigest(listed.settings)
   }
 
   markIn({ epoch }: Roster): Mark {
-    if (epoch.number === 0) return { roster: this.founders.digest, owner: this.founders.names.indexOf(this.#name) }
+    if (epoch.number === 0) return { roster: this.genesis.digest, owner: this.genesis.names.indexOf(this.#name) }
     return { roster: this.#settings, owner: 0, author: this.#listed.members.find(({ name }) => name === this.#name) }
   }
 
@@ -54,11 +54,11 @@ export class LogOwner {
    * @throws TuttiError if it belongs to another member or group
    */
   recognize({ roster, owner, author }: Mark): boolean {
-    if (roster !== (author === undefined ? this.founders.digest : this.#settings))
+    if (roster !== (author === undefined ? this.genesis.digest : this.#settings))
       throw foreign('a Byzantine group with other members, keys or settings')
-    const name = author?.name ?? this.founders.names[owner]
+    const name = author?.name ?? this.genesis.names[owner]
     if (name !== this.#name) throw foreign(`the member ${name}`)
-    if (author === undefined) return this.founders.keeps(this.#listed, name)
+    if (author === undefined) return this.genesis.keeps(this.#listed, name)
     return this.#listed.members.some(member => isSameMember(member, author))
   }
 }

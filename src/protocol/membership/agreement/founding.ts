@@ -1,18 +1,19 @@
-import { foundersOf, withFounders } from '../../../wire/founders.js'
+import { stakeholdersOf, withStakeholders } from '../../../wire/stakeholders.js'
 import { type AgreedView, headcount, type Peer } from '../../../wire/view-codec.js'
 import { isAmong, type Knowledge, type ViewDraft } from './view-draft.js'
 
 /**
  * Keeps or makes the view after `view` provisional while a server could hold data that the group lacks
- * (wire/founders.ts). `next.expect` has so far only counted the members.
+ * (wire/stakeholders.ts). `next.expect` has so far only counted the members.
  */
 export function withFounding(view: AgreedView, next: AgreedView, draft: ViewDraft, knowledge: Knowledge): AgreedView {
-  if (foundersOf(next) === 0 || next.expect > 0) return next
-  if (view.expect > 0) return hasAllData(view, next, draft, knowledge) ? next : { ...next, expect: foundersOf(next) }
+  if (stakeholdersOf(next) === 0 || next.expect > 0) return next
+  if (view.expect > 0)
+    return hasAllData(view, next, draft, knowledge) ? next : { ...next, expect: stakeholdersOf(next) }
   // 1. A witness excludes a, the only holder of the application's state, which is paused. 2. b has restarted, and
   // begins with an empty state. 3. a returns, and gets that state.
   const beginsAnew = draft.elected !== undefined && draft.elected.role !== 'non-voter' && view.hasMessages
-  return beginsAnew ? withFounders(next) : next
+  return beginsAnew ? withStakeholders(next) : next
 }
 
 /**
@@ -23,7 +24,7 @@ export function withFounding(view: AgreedView, next: AgreedView, draft: ViewDraf
 function hasAllData(view: AgreedView, next: AgreedView, draft: ViewDraft, knowledge: Knowledge): boolean {
   if (next.members.every(peer => !draft.profileOf(peer)?.confirmed?.token)) return true
   const settled = next.members.filter(peer => peer.state !== 'awaited' && isAmong(view.members, peer))
-  return headcount({ members: settled }) >= foundersOf(next) && haveListedStates(view, settled, knowledge)
+  return headcount({ members: settled }) >= stakeholdersOf(next) && haveListedStates(view, settled, knowledge)
 }
 
 /** Whether these members of `view` have listed their replicated states in it, or have none to list. */

@@ -1,10 +1,10 @@
 import { clause } from '../../../base/prose.js'
 import type { Endpoint } from '../../../base/types.js'
 import { toHex } from '../../../wire/bytes.js'
-import { foundersOf } from '../../../wire/founders.js'
 import type { tutti } from '../../../wire/generated/control.js'
 import { decodeProfile, type Role } from '../../../wire/profile.js'
 import { decodeSeatId, holdsSeat } from '../../../wire/seats.js'
+import { stakeholdersOf } from '../../../wire/stakeholders.js'
 import { SURVIVOR_LISTEN_MS } from '../../../wire/timing.js'
 import { isFullMember } from '../../../wire/topology.js'
 import { type AgreedView, headcount, type Peer } from '../../../wire/view-codec.js'
@@ -228,7 +228,7 @@ export class QuorumLoss {
   get #needed(): number {
     const { view } = this.#context
     if (view.members.every((_, rank) => this.#isOnThisHost(rank))) return 1
-    if (foundersOf(view) > 0) return foundersOf(view)
+    if (stakeholdersOf(view) > 0) return stakeholdersOf(view)
     return view.quorumMin > 1 ? view.quorumMin : (view.servers ?? headcount(view))
   }
 

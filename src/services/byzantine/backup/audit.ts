@@ -38,8 +38,8 @@ export const settingsOf = (
  */
 export function audit(archive: Archive, trusted: SignaturePort, source: string): Audited {
   const { header, checkpoint, decisions, blocks } = archive
-  const listed = new Roster(trusted, settingsOf(header, header.foundersGroup))
-  const ledger = new Ledger(listed.with(header.founders, FIRST_EPOCH))
+  const listed = new Roster(trusted, settingsOf(header, header.genesisGroup))
+  const ledger = new Ledger(listed.with(header.genesisMembers, FIRST_EPOCH))
   const holders = new SnapshotHolders()
   let signers: Roster | undefined
   if (checkpoint !== undefined) {

@@ -50,8 +50,8 @@ export function checkTrust(
 /** Fills the empty log of the member `name`, and closes it. Returns the lineage of the new group. */
 export async function restoreArchive(archive: Audited, log: LogPort, next: NewGroup, name: string): Promise<string> {
   const { header, checkpoint, decisions, blocks, snapshots } = archive
-  const { founders, foundersGroup } = header
-  const mark = { roster: settingsDigest(settingsOf(header, next.group)), owner: 0, founders, foundersGroup }
+  const { genesisMembers, genesisGroup } = header
+  const mark = { roster: settingsDigest(settingsOf(header, next.group)), owner: 0, genesisMembers, genesisGroup }
   const author = next.members.find(member => member.name === name)
   // B46: the log gets no voter record, because this member may have voted after an earlier restore.
   const record = (fields: Partial<JournalRecord>): LogEntry => ({

@@ -85,7 +85,7 @@ async function load(log: LogReader, number: number, source: string): Promise<Led
   return checkpoint
 }
 
-/** Finds the founders and the settings with which the records are marked. */
+/** Finds the genesis members and the settings with which the records are marked. */
 function identify(
   group: string,
   records: readonly JournalRecord[],
@@ -93,14 +93,14 @@ function identify(
   source: string,
 ): Omit<Archive['header'], 'takenAtMs' | 'proof'> {
   const [first] = records
-  const foundersGroup = first.foundersGroup || group
+  const genesisGroup = first.genesisGroup || group
   for (const hasState of [false, true]) {
     const sizes = { messageBytesMax, checkpointBytes, hasState }
     const listed = new Roster(signatures, settingsOf(sizes, group))
-    const founders = records.find(record => record.founders.length > 0)?.founders ?? listed.members
+    const genesisMembers = records.find(record => record.genesisMembers.length > 0)?.genesisMembers ?? listed.members
     const mark =
-      first.author === undefined ? listed.with(founders, FIRST_EPOCH).digest : settingsDigest(listed.settings)
-    if (mark === first.roster) return { group, foundersGroup, founders, ...sizes }
+      first.author === undefined ? listed.with(genesisMembers, FIRST_EPOCH).digest : settingsDigest(listed.settings)
+    if (mark === first.roster) return { group, genesisGroup, genesisMembers, ...sizes }
   }
   const remedy =
     "Pass the group's public keys, and its --checkpoint-bytes and --message-bytes-max unless they are the defaults."

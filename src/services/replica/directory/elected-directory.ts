@@ -28,8 +28,8 @@ export interface ElectedEntry extends DirectoryEntry {
  * 1. It merges the members' last directories, beginning with the members that have stayed. The first history wins
  *    unless a later one extends it, so a joiner cannot undo what this group has confirmed. Every history extends a
  *    state without changes, so a group that has only opened a state does take a joiner's history. A lineage that
- *    awaits its founders has confirmed nothing, so it begins with the history that was confirmed last. Otherwise one
- *    unconfirmed change of a stale survivor would outweigh all that the group has committed without it.
+ *    awaits its stakeholders has confirmed nothing, so it begins with the history that was confirmed last. Otherwise
+ *    one unconfirmed change of a stale survivor would outweigh all that the group has committed without it.
  * 2. A state that still has no changes takes the version of a copy that a member brings along.
  * 3. The versions are now final. A member that has known another version no longer counts as a holder.
  * 4. The holders are now final. For each state without one, a copy is elected, unless a better one may be alive

@@ -1,4 +1,4 @@
-import { foundersOf } from '../../../wire/founders.js'
+import { stakeholdersOf } from '../../../wire/stakeholders.js'
 import type { LocalStates } from '../locator.js'
 import type { DirectoryRound } from './directory-round.js'
 
@@ -23,7 +23,7 @@ export class HolderProbes {
     const round = this.#currentRound()
     if (this.#isProbing || round === undefined) return
     const { driver } = this.#states.context
-    const trustsAllHosts = foundersOf(this.#states.position.view) === 0
+    const trustsAllHosts = stakeholdersOf(this.#states.position.view) === 0
     const awaited = this.#states
       .copies()
       .flatMap(({ name }) => round.directory?.awaited(name) ?? [])
