@@ -154,7 +154,7 @@ export class Delivery {
   }
 
   /** @internal A service has consumed these messages, and passed them on to a channel. */
-  get isRelayed(): boolean {
+  get isMirrored(): boolean {
     return false
   }
 

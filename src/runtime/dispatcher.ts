@@ -29,7 +29,7 @@ export class Dispatcher {
    * The channels to which a service adds messages. All their events pass through the registry, which keeps them in
    * order.
    */
-  readonly #relayed = new WeakSet<EventQueue>()
+  readonly #withMirror = new WeakSet<EventQueue>()
 
   /**
    * @param queues  by tag: of the group (0) and its open channels
@@ -76,19 +76,21 @@ export class Dispatcher {
     this.#toGroup(own)
   }
 
-  /** Lets a service add messages to a channel with `relay`. Calls `begin` once earlier events have been dispatched. */
-  beginRelay(queue: EventQueue, begin: () => void): void {
-    this.#relayed.add(queue)
+  /**
+   * Lets a service add messages to a channel with `enqueue`. Calls `begin` once earlier events have been dispatched.
+   */
+  beginMirror(queue: EventQueue, begin: () => void): void {
+    this.#withMirror.add(queue)
     this.#services.push(begin)
   }
 
-  isRelayed(tag: number): boolean {
+  hasMirror(tag: number): boolean {
     const queue = this.#queues.get(tag)
-    return queue !== undefined && this.#relayed.has(queue)
+    return queue !== undefined && this.#withMirror.has(queue)
   }
 
   /** Adds messages to their channel, behind the events that have come before them. */
-  relay(delivery: Delivery): void {
+  enqueue(delivery: Delivery): void {
     const channel = this.#channels.get(delivery.channel)
     const isOpen = channel !== undefined && doChecksAgree(channel.channelId.check, delivery.check)
     if (!isOpen) return this.#context.unread.consume(delivery)
@@ -142,12 +144,12 @@ export class Dispatcher {
   #toChannel(delivery: Delivery): void {
     if (this.#transfer.onDelivery(delivery)) return
     if (this.#services.has(delivery.channel)) return this.#services.push(delivery)
-    if (this.isRelayed(delivery.channel)) this.#services.push(() => this.relay(delivery))
-    else this.relay(delivery)
+    if (this.hasMirror(delivery.channel)) this.#services.push(() => this.enqueue(delivery))
+    else this.enqueue(delivery)
   }
 
   #pushTo(queue: EventQueue, event: DeliveredEvent): void {
-    if (this.#relayed.has(queue)) this.#services.push(() => queue.push([event]))
+    if (this.#withMirror.has(queue)) this.#services.push(() => queue.push([event]))
     else queue.push([event])
   }
 }

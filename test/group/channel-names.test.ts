@@ -149,11 +149,11 @@ describe('two channels with the same tag', () => {
 
   test('can be in one chain of nested calls', async () => {
     const [a, b, c] = await start('abc')
-    const relay = (to: Channel) => async () => (await to.call('', { answer: 'first' })).text()
-    await sim.until(a.channel(HERE).answer(relay(a.channel('between'))))
-    await sim.until(b.channel('between').answer(relay(b.channel(THERE))))
+    const proxy = (to: Channel) => async () => (await to.call('', { answer: 'first' })).text()
+    await sim.until(a.channel(HERE).answer(proxy(a.channel('between'))))
+    await sim.until(b.channel('between').answer(proxy(b.channel(THERE))))
     await sim.until(c.channel(THERE).answer(() => 'the end'))
-    expect(await sim.until(relay(a.channel(HERE))())).toBe('the end')
+    expect(await sim.until(proxy(a.channel(HERE))())).toBe('the end')
   })
 
   test('get only their own streams', async () => {

@@ -1,7 +1,7 @@
 import { type Order, TuttiError, type View } from 'tutti'
 import { aborted, onAbort } from '../../base/async.js'
 import { hasCode, isLost, needsLogs } from '../../base/errors.js'
-import { tooMany } from '../../group/state-relay.js'
+import { tooMany } from '../../group/state-mirror.js'
 import { Fifo } from '../../runtime/fifo.js'
 import type { RetainedValue, TopicChange } from '../../services/machines/topics.js'
 import type { Writer } from '../../services/msgpack/writer.js'

@@ -7,7 +7,7 @@
 // Later changes reach it as messages, so it sees no gaps and no duplicates.
 
 import type { Channel, Message, View, ViewChange } from 'tutti'
-import { type RelayListener, StateRelay } from '../../group/state-relay.js'
+import { type MirrorListener, StateMirror } from '../../group/state-mirror.js'
 import { Fifo } from '../../runtime/fifo.js'
 import {
   type RetainedValues,
@@ -30,7 +30,7 @@ export interface Audience {
   readonly routes: Routes
   readonly subscriptions: ReadonlySet<TopicSubscription>
   onMissed(): void
-  /** Called when the getters of the relay may have changed. */
+  /** Called when the getters of the mirror may have changed. */
   review(): void
 }
 
@@ -42,7 +42,7 @@ interface Start {
   readonly subscriptions: TopicSubscription[]
 }
 
-type Retention = StateRelay<RetainedValues, TopicChange>
+type Retention = StateMirror<RetainedValues, TopicChange>
 
 /** Reads the channel of a bus. Several `TopicBus` objects of one member with the same name share it. */
 export class Receiver {
@@ -57,7 +57,7 @@ export class Receiver {
   readonly #forgetReaders: () => void
   #audiences: readonly Audience[] = []
   /** The retained publications in the channel's queue. */
-  readonly #relayed = new Fifo<Publication & { readonly message: Message }>()
+  readonly #mirrored = new Fifo<Publication & { readonly message: Message }>()
   /** The number of retained publications that have been read. */
   #readCount = 0
   /** The number of the last retained publication of each topic, on the same scale as `#readCount`. */
@@ -86,7 +86,7 @@ export class Receiver {
     channel.isOfAdapter = true
     this.#view = channel.view
     this.#hasLeft = channel.group.internals.lifecycle.isClosed
-    this.retention = StateRelay.of(channel, TOPICS_PREFIX + channel.name, TOPICS_MACHINE, this.#relayListener())
+    this.retention = StateMirror.of(channel, TOPICS_PREFIX + channel.name, TOPICS_MACHINE, this.#mirrorListener())
     this.conflicts = new RetainedConflicts(channel.group, () => this.retention?.lastState)
     this.readAhead = new SubscriptionReadAhead(channel, {
       full: this.#full,
@@ -167,8 +167,8 @@ export class Receiver {
   }
 
   #receive(message: Message): void {
-    if (message === this.#relayed.first?.message) {
-      const publication = this.#relayed.shift()!
+    if (message === this.#mirrored.first?.message) {
+      const publication = this.#mirrored.shift()!
       this.#readCount++
       for (const { routes } of this.#audiences) this.#deliver(routes.of(publication.topic), publication)
       return
@@ -325,7 +325,7 @@ export class Receiver {
     for (const subscription of start.subscriptions) if (this.#starting.get(subscription) === start) yield subscription
   }
 
-  #relayListener(): RelayListener<RetainedValues> {
+  #mirrorListener(): MirrorListener<RetainedValues> {
     const { group, name } = this.channel
     return {
       onChange: (bytes, message) => {
@@ -334,8 +334,8 @@ export class Receiver {
         if (change === null) this.channel.countMalformed()
         else if (change[0] === 'clear') this.#numbers.delete(change[1])
         else {
-          this.#relayed.push({ topic: change[1], value: change[2], from: message.from, isRetain: true, message })
-          this.#numbers.set(change[1], this.#readCount + this.#relayed.size)
+          this.#mirrored.push({ topic: change[1], value: change[2], from: message.from, isRetain: true, message })
+          this.#numbers.set(change[1], this.#readCount + this.#mirrored.size)
         }
         return change?.[0] === 'retain'
       },

@@ -37,7 +37,7 @@ export class Parking {
   }
 
   /**
-   * The queue has got a relayed message. No packet keeps its sender's window closed, so it is parked unless it is read
+   * The queue has got a mirrored change. No packet keeps its sender's window closed, so it is parked unless it is read
    * at once.
    */
   expedite(queue: EventQueue): void {

@@ -60,9 +60,9 @@ describe('order', () => {
     const world = new ByzantineWorld()
     const [a, , , d] = await world.startAll()
     world.cut('d', 'a')
-    await world.until(d.group.send('relayed'), 200)
+    await world.until(d.group.send('gossiped'), 200)
     await world.run(20)
-    expect(a.texts).toEqual(['relayed'])
+    expect(a.texts).toEqual(['gossiped'])
   })
 
   test('twins are masked and convicted, and a later process learns the proof', { tags: 'slow' }, async () => {

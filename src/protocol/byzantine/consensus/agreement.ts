@@ -25,7 +25,7 @@ const EARLY_FRAMES_MAX = 12
 /** Votes that arrive after their decision can still prove a fault. */
 const PAST_TALLIES = 4
 /** The part of the round timeout after which a member passes on a claim that the primary may lack. */
-const RELAY_SHARE = 0.2
+const GOSSIP_SHARE = 0.2
 
 export interface ByzantineSetup {
   /** The roster of this member's epoch. `signatures` belongs to it. */
@@ -80,7 +80,7 @@ export class Agreement {
   readonly #pacemaker: Pacemaker
   readonly #spacing: Spacing
   readonly #resend = newBackoff()
-  readonly #relay = newBackoff()
+  readonly #gossip = newBackoff()
   readonly #consensusHost: ConsensusHost
   #consensus: Consensus
   readonly #tallies = new Map<number, VoteTally>()
@@ -96,7 +96,7 @@ export class Agreement {
     this.#host = host
     this.#pool = new ClaimPool(host)
     this.#pacemaker = new Pacemaker(roundTimeoutMs)
-    this.#spacing = new Spacing(roster.size, RELAY_SHARE * roundTimeoutMs)
+    this.#spacing = new Spacing(roster.size, GOSSIP_SHARE * roundTimeoutMs)
     this.#voterSinceMs = this.#nowMs = nowMs
     this.ledger = host.ledger
     this.isVoter = journal?.voter != null && journal.voter.height <= this.ledger.height
@@ -123,7 +123,7 @@ export class Agreement {
       this.#pacemaker.deadlineMs,
       this.#spacing.deadlineMs,
       this.#resend.atMs,
-      this.#relay.atMs,
+      this.#gossip.atMs,
       this.#catchUp.timer.atMs,
     )
   }
@@ -269,8 +269,8 @@ export class Agreement {
     const { oldest } = this.#pool
     if (!this.isOpen) return
     if (this.#resend.pollResend(isActive, nowMs)) this.#consensus.resend()
-    const isRelayDue = this.#relay.pollResend(oldest !== undefined, nowMs)
-    if (isRelayDue && nowMs - oldest!.sinceMs >= RELAY_SHARE * roundTimeoutMs)
+    const isGossipDue = this.#gossip.pollResend(oldest !== undefined, nowMs)
+    if (isGossipDue && nowMs - oldest!.sinceMs >= GOSSIP_SHARE * roundTimeoutMs)
       this.#host.send(null, { claim: oldest!.claim })
     const isWaiting = isActive || oldest !== undefined || this.#host.approvals.certified !== undefined
     const source = this.#catchUp.poll(height, isWaiting, reachable, roster.faultsMax, nowMs)

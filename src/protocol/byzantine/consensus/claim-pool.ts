@@ -42,7 +42,7 @@ export class ClaimPool {
   /** By sender. */
   readonly #sent = new Map<number, Claim[]>()
   /** By the member that has passed the claim on. */
-  readonly #relayed = new Map<number, Claim>()
+  readonly #gossiped = new Map<number, Claim>()
   /** By sender, oldest first. A claim stays until its number is decided. */
   readonly #ready = new Map<number, ReadyClaim>()
   /** The inputs of the last update; null if a claim was added since. */
@@ -55,7 +55,7 @@ export class ClaimPool {
   get all(): Claim[] {
     const all = this.ready
     for (const claims of this.#sent.values()) all.push(...claims)
-    all.push(...this.#relayed.values())
+    all.push(...this.#gossiped.values())
     return all
   }
 
@@ -71,14 +71,14 @@ export class ClaimPool {
   add(claim: Claim, from: number, { numbers }: CheckpointPosition, signing: StatementSigner): boolean {
     const { sender, number } = claim
     if (number <= numbers[sender]) return false
-    const slots = from === sender ? (this.#sent.get(sender) ?? []) : [this.#relayed.get(from)]
+    const slots = from === sender ? (this.#sent.get(sender) ?? []) : [this.#gossiped.get(from)]
     if (slots.some(each => each !== undefined && isSame(each, claim))) return false
     if (from !== signing.rank && !this.#authenticate(claim, signing)) {
       this.#faults.reject(from)
       return false
     }
     if (from === sender) this.#sent.set(sender, trimmed([...(slots as Claim[]), claim]))
-    else this.#relayed.set(from, claim)
+    else this.#gossiped.set(from, claim)
     this.#updated = null
     return true
   }
@@ -107,7 +107,7 @@ export class ClaimPool {
     this.#updated = { height, revision: content.revision }
     const isOpen = ({ sender, number }: Claim): boolean => number > numbers[sender]
     for (const [sender, claims] of this.#sent) if (!claims.every(isOpen)) this.#sent.set(sender, claims.filter(isOpen))
-    for (const [from, claim] of this.#relayed) if (!isOpen(claim)) this.#relayed.delete(from)
+    for (const [from, claim] of this.#gossiped) if (!isOpen(claim)) this.#gossiped.delete(from)
     for (const [sender, ready] of this.#ready) {
       if (!isOpen(ready.claim)) this.#ready.delete(sender)
       // The batch that was under way could not contain the claim, so the primary's time starts again, once.

@@ -35,9 +35,9 @@ export class ReportBase {
     const content = pack([this.#last, this.#holdings])
     return {
       ...report,
-      known: report.known.filter(isRelayed),
+      known: report.known.filter(isMirrored),
       tombstones: undefined,
-      statuses: report.statuses.filter(status => isRelayed(status) || !isSameStatus(status, held?.get(status.name))),
+      statuses: report.statuses.filter(status => isMirrored(status) || !isSameStatus(status, held?.get(status.name))),
       omitted: {
         base: createHash('sha256').update(content).digest('hex').slice(0, DIGEST_DIGITS),
         closed: [...(held?.keys() ?? [])].filter(name => !open.has(name)),
@@ -82,7 +82,7 @@ export function reportedStates(
   }))
 }
 
-const isRelayed = ({ name }: { readonly name: string }): boolean => traitsOf(name).isRelayed === true
+const isMirrored = ({ name }: { readonly name: string }): boolean => traitsOf(name).isMirrored === true
 
 const isSameStatus = (a: ReplicaStatus, b: ReplicaStatus | undefined): boolean =>
   b !== undefined && isSameVersion(a.version, b.version) && isDeepStrictEqual({ ...a, version: b.version }, b)

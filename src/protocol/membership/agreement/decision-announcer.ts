@@ -29,7 +29,7 @@ const REQUEST_MS = 40
  * (C4 in docs/internals/schedules.md): the proposer resends the decision, a leaver stays until a quorum has installed
  * the next view, and each member sends the decision to those that do not know it.
  */
-export class DecisionRelay {
+export class DecisionAnnouncer {
   readonly #decisions: DecisionLog
   readonly #send: MembershipEffects['send']
   #resend: DecisionResend | null = null
@@ -153,7 +153,7 @@ interface Lingering extends PastRank {
   readonly untilMs: number
 }
 
-/** Whether the next view is established, so that departed members need no longer relay the decision. */
+/** Whether the next view is established, so that departed members need no longer pass on the decision. */
 function isSettled({ next }: ViewDecision, installed: InstalledView | null): boolean {
   return installed !== null && (next?.tag !== installed.view.tag || installed.isSettled)
 }

@@ -13,22 +13,22 @@ import type { ChannelId } from '../wire/channel-id.js'
 import type { Channel } from './channel.js'
 import type { Messaging } from './messenger.js'
 
-export interface RelayListener<State> {
+export interface MirrorListener<State> {
   /** Called for each change in total order. Returns whether the channel's reader should get the message. */
   onChange(bytes: Uint8Array, message: Message<'message'>): boolean
-  /** Called when the value of one of the relay's getters may have changed. */
+  /** Called when the value of one of the mirror's getters may have changed. */
   review(): void
   /** See the events of `Replica`. */
   onReplaced(): void
   onDiscarded(state: State): void
 }
 
-export class StateRelay<State, Change> {
+export class StateMirror<State, Change> {
   readonly #name: string
   readonly #machine: ReplicaOptions<State, Change>
   readonly #messaging: Messaging
   readonly #replicas: ReplicaManager
-  readonly #listener: RelayListener<State>
+  readonly #listener: MirrorListener<State>
   readonly #closing = new AbortController()
   #replica: Replica<State, Change> | undefined
   #isOpening = false
@@ -43,16 +43,16 @@ export class StateRelay<State, Change> {
     channel: Channel,
     name: string,
     machine: ReplicaOptions<State, Change>,
-    listener: RelayListener<State>,
-  ): StateRelay<State, Change> | undefined {
-    return channel.messaging.crashTolerant && new StateRelay(channel, name, machine, listener)
+    listener: MirrorListener<State>,
+  ): StateMirror<State, Change> | undefined {
+    return channel.messaging.crashTolerant && new StateMirror(channel, name, machine, listener)
   }
 
   private constructor(
     channel: Channel,
     name: string,
     machine: ReplicaOptions<State, Change>,
-    listener: RelayListener<State>,
+    listener: MirrorListener<State>,
   ) {
     const { dispatcher, parking, crashTolerant } = channel.messaging
     this.#name = name
@@ -64,12 +64,12 @@ export class StateRelay<State, Change> {
       onChange: (bytes, message) => {
         if (this.#hasWaited) this.#review()
         if (!listener.onChange(bytes, message)) return
-        dispatcher.relay(new RelayedChange(message, channel.channelId))
+        dispatcher.enqueue(new MirroredChange(message, channel.channelId))
         parking.expedite(channel.events)
       },
       review: this.#review,
     }
-    dispatcher.beginRelay(channel.events, () => this.#closing.signal.aborted || this.#replicas.taps.set(name, tap))
+    dispatcher.beginMirror(channel.events, () => this.#closing.signal.aborted || this.#replicas.taps.set(name, tap))
   }
 
   /**
@@ -180,7 +180,7 @@ export const tooMany = (max: number): TuttiError =>
 const NO_PACKETS = { type: 'messages', order: 'total', rank: 0, first: 0, slab: NOT_REUSED, packetsMax: 0 } as const
 
 /** A message that the service has consumed. Its bytes are a copy already, so it has nothing to move out of a packet. */
-class RelayedChange extends Delivery {
+class MirroredChange extends Delivery {
   readonly #message: Message<'message'>
 
   constructor(message: Message<'message'>, { tag: channel, check }: ChannelId) {
@@ -189,7 +189,7 @@ class RelayedChange extends Delivery {
     this.#message = message
   }
 
-  override get isRelayed(): boolean {
+  override get isMirrored(): boolean {
     return true
   }
 
