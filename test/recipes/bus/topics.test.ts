@@ -305,6 +305,7 @@ describe('a retained value', () => {
   })
 
   test("comes again after 'missed', and a lost one does not undo a later one", { tags: 'slow' }, async () => {
+    allowWarnings('TUTTI_EXCLUDED')
     const { groups, buses } = await busesOf('abc')
     const log = read(buses[2].subscribe('*'))
     buses[2].on('missed', () => log.push('missed'))
