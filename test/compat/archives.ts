@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import type { Simulation } from 'tutti/sim'
-import { replaceFile } from '../../src/sim/damage.js'
+import { replaceFile } from '../../campaigns/damage.js'
 import { temporaryDirectory } from './loopback.js'
 import { ROOT } from './release.js'
 
