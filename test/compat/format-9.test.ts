@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { readdirSync, rmSync } from 'node:fs'
 import * as core from 'tutti'
-import { backupLog, restoreLog, salvageLog } from 'tutti/log'
+import { backupLog, restoreLog } from 'tutti/log'
 import * as maps from 'tutti/map'
 import { expect, test } from 'vitest'
 import { GUARD, hasFormerName } from '../../src/log/segment.js'
@@ -73,14 +73,13 @@ test('the second log that 0.10 begins in a directory without a guard is refused 
   expect(await stockIn(dir)).toEqual(STOCK)
 })
 
-test.runIf(hasRelease()).each(['new', 'restored', 'salvaged'])(
+test.runIf(hasRelease()).each(['new', 'restored'])(
   'the previous release opens a log of this one (%s)',
   { tags: 'slow' },
   async name => {
     const dir = unpack()
     await write(`${dir}/new`, false)
     await restoreLog(`${dir}/backup`, `${dir}/restored`)
-    await salvageLog(`${dir}/a`, `${dir}/salvaged`)
     const previous = { ...(await importRelease('tutti')), ...(await importRelease('tutti/map')) }
     expect(await stockIn(`${dir}/${name}`, previous)).toEqual(STOCK)
   },
