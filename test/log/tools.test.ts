@@ -4,11 +4,10 @@ import { Readable } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { messagesRecord } from '../../src/log/messages-record.js'
 import { encodeRecord } from '../../src/log/record.js'
-import { decodeFileHeader, encodeFileHeader, isLogFile } from '../../src/log/segment.js'
+import { decodeFileHeader, encodeFileHeader, GUARD, isLogFile } from '../../src/log/segment.js'
 import { inspectLog, salvageLog } from '../../src/log-directory.js'
 import { tutti } from '../../src/wire/generated/control.js'
 import { runHere } from '../cli/run-here.js'
-import { goBack } from '../compat/going-back.js'
 import { type FileHost, fileHost } from './hosts.js'
 import { entry, Progress } from './log-suite.js'
 
@@ -50,22 +49,26 @@ async function write(): Promise<void> {
 }
 
 describe('tutti log', () => {
-  it.each(['segment', 'checkpoint'])('gives the format of the newest %s if that is the highest', async newest => {
+  it.each([
+    ['record', 9],
+    ['checkpoint', 8],
+  ])('gives the format to which a %s has raised the log', async (newest, format) => {
     await write()
-    goBack(host.dir)
+    await rm(join(host.dir, GUARD))
     for (const name of (await readdir(host.dir)).filter(isLogFile)) {
       const bytes = await readFile(join(host.dir, name))
       bytes.set(encodeFileHeader({ ...decodeFileHeader(bytes)!, version: 1 }))
-      await writeFile(join(host.dir, name), bytes)
+      await rm(join(host.dir, name))
+      await writeFile(join(host.dir, name.replace('.seg', '.log')), bytes)
     }
     expect((await inspectLog(host.dir)).format).toBe(1)
     const log = await host.open()
     const progress = new Progress()
     log.start(progress)
-    if (newest === 'segment') log.append([messagesOf(0, 1, 100)], true)
+    if (newest === 'record') log.append([messagesOf(0, 1, 100)], true)
     else await log.save(5, Readable.from([tutti.CheckpointHeader.encode({ index: 13 }).finish()]))
     await log.close()
-    expect((await inspectLog(host.dir)).format).toBe(8)
+    expect((await inspectLog(host.dir)).format).toBe(format)
   })
 
   it('lists views, messages by sender, checkpoints and sizes', { tags: 'slow' }, async () => {
