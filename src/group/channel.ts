@@ -35,7 +35,7 @@ export class Channel extends Messenger<ChannelEvents> {
 
   /** @internal Use `group.channel(name)`. */
   constructor(name: string, group: Group, messaging: Messaging, receive: boolean, closed: () => void) {
-    super(`${group.name}, channel ${name}`, channelIdOf(name))
+    super(`${group.name}, channel ${name}`, channelIdOf(name), receive ? 'warn' : 'discard')
     this.name = name
     this.group = group
     this.receive = receive

@@ -38,7 +38,7 @@ export class LoopCalls {
   add(call: AwaitedCall): boolean {
     let loops: Loop[] | undefined
     for (const queue of this.#queues.values()) {
-      if (!queue.isInLoopBody) continue
+      if (!queue.isReaderBusy) continue
       loops = [...(loops ?? []), [queue, queue.taken]]
       if (!this.#taken.has(queue)) this.#taken.set(queue, queue.taken)
     }
@@ -52,13 +52,13 @@ export class LoopCalls {
 
   poll(): void {
     const before = this.#taken
-    const isStalled = ([queue]: Loop): boolean => queue.isInLoopBody && queue.taken === before.get(queue)
+    const isStalled = ([queue]: Loop): boolean => queue.isReaderBusy && queue.taken === before.get(queue)
     this.stalled = [...this.#calls].filter(([, loops]) => loops.some(isStalled)).map(([call]) => call)
     this.#taken = new Map([...this.#calls.values()].flat().map(([queue]) => [queue, queue.taken]))
   }
 
   /** Whether a loop is still processing the event during which the call was made. */
   isAwaited(call: AwaitedCall): boolean {
-    return this.#calls.get(call)?.some(([queue, taken]) => queue.isInLoopBody && queue.taken === taken) ?? false
+    return this.#calls.get(call)?.some(([queue, taken]) => queue.isReaderBusy && queue.taken === taken) ?? false
   }
 }

@@ -1,7 +1,7 @@
 import type { Delivery } from '../../base/delivery.js'
 import type { MemberContext } from '../context.js'
+import { unreadAmong } from '../event-queue/buffer.js'
 import type { EventQueue } from '../event-queue.js'
-import { unreadAmong } from '../event-queue.js'
 
 /** A message is parked when it has waited for between one and two such periods. */
 const PERIOD_MS = 50

@@ -1,22 +1,20 @@
-import type { DeliveredEvent } from '../base/delivery.js'
-import { isView } from '../base/delivery.js'
-import type { View, ViewEvent } from '../base/types.js'
-import { changeOf, viewEvent } from '../protocol/view/published.js'
+import { isView } from '../../base/delivery.js'
+import type { View, ViewEvent } from '../../base/types.js'
+import { changeOf, viewEvent } from '../../protocol/view/published.js'
+import type { QueuedEvent } from './buffer.js'
 
 /** How many of the latest views stay unchanged while they wait for a first reader. */
 const VIEWS_KEPT = 64
-
-export type QueuedEvent = DeliveredEvent | { readonly type: 'mark' | 'source' }
 
 /**
  * Bounds the events that nobody reads. Of older views with no message between them, the first and the last one stay, so
  * every message still follows its own view, and each change still describes the difference from the view before.
  */
-export function condense<T extends QueuedEvent>(held: readonly T[]): (T | ViewEvent)[] {
-  const condensed: (T | ViewEvent)[] = []
+export function condense(held: readonly QueuedEvent[]): QueuedEvent[] {
+  const condensed: QueuedEvent[] = []
   let old = held.filter(isView).length - VIEWS_KEPT
   /** Consecutive old events without a message. The first one is a view. */
-  let run: T[] = []
+  let run: QueuedEvent[] = []
   const endRun = (): void => {
     for (const event of summaryOf(run)) condensed.push(event)
     run = []
@@ -39,8 +37,8 @@ export function condense<T extends QueuedEvent>(held: readonly T[]): (T | ViewEv
 const kindOf = (event: QueuedEvent): string => (event.type === 'merged' ? `merged ${event.won}` : event.type)
 
 /** The first view of a run, the last exclusion and merges before its last view, that view, and what follows it. */
-function summaryOf<T extends QueuedEvent>(run: readonly T[]): readonly (T | ViewEvent)[] {
-  const views = run.filter(event => isView(event)) as ViewEvent[]
+function summaryOf(run: readonly QueuedEvent[]): readonly QueuedEvent[] {
+  const views = run.filter(isView)
   if (views.length <= 2) return run
   const end = run.findLastIndex(isView)
   const between = run.slice(1, end).filter(event => !isView(event))
