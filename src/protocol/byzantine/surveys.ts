@@ -72,13 +72,13 @@ export class ByzantineSurveys extends SurveyProtocol {
     const next = [...names.slice(rank + 1), ...names.slice(0, rank)]
     const blocker = status.blocker(nowMs)
     const diskFault = this.#config.disk?.fault
-    const memory = this.#config.memoryUse?.()
+    const { sealing, memoryUse: memory, unread } = this.#config.runtimeReport?.() ?? {}
     const history = lineage === '' ? null : { lineage, era: 0, view: 1, index, isLogged: this.#config.hasLog }
     return {
       ...self,
       version: PACKAGE_VERSION,
       voter: health.members[rank].condition !== 'joining',
-      ...this.#config.sealing?.(),
+      ...sealing,
       ...(diskFault && { diskFault }),
       ...(memory && { memory }),
       atMs: nowMs,
@@ -86,7 +86,7 @@ export class ByzantineSurveys extends SurveyProtocol {
       waiting: blocker && { reason: blocker.reason, members: blocker.members },
       sending: this.#engine.sending(nowMs),
       standing: { hasQuorum: status.hasQuorum(nowMs), isWitness: false, history },
-      ...reportedUnread(this.#config.unread?.()),
+      ...reportedUnread(unread),
       health,
       counters: reportedCounters(counters),
     }

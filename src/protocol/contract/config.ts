@@ -38,10 +38,15 @@ export interface EngineConfig extends Pick<MembershipOptions, Passed>, Partial<P
   readonly waitedMs?: (packet: number) => number
   /** See `Environment`. Default: never. */
   readonly isRelayed?: (to: Endpoint) => boolean
-  /** For this member's reports. */
-  readonly sealing?: () => Sealing | undefined
-  readonly memoryUse?: () => MemoryUse | undefined
-  readonly unread?: () => readonly UnreadStats[]
-  readonly feed?: () => FeedStats | undefined
-  readonly relayed?: () => readonly string[] | undefined
+  readonly runtimeReport?: () => RuntimeReport
+}
+
+/** The part of a member's report that only the layers above the engine know. */
+export interface RuntimeReport {
+  readonly sealing?: Sealing | undefined
+  readonly memoryUse?: MemoryUse | undefined
+  readonly unread?: readonly UnreadStats[]
+  readonly feed?: FeedStats | undefined
+  /** The names of the members to which packets go through a server. */
+  readonly relayed?: readonly string[] | undefined
 }
