@@ -22,8 +22,8 @@ import {
 import { CONTROL_BYTES_MAX } from '../wire/limits.js'
 import { isSealedFor, SEAL_BYTES } from '../wire/sealed.js'
 import { Surveyor } from '../wire/survey.js'
+import { invisibleDifference } from './advice/option-warnings.js'
 import { MemberSearch } from './member-search.js'
-import { invisibleDifference } from './option-warnings.js'
 
 interface ObserverEvents {
   /** A member has answered `survey`. */

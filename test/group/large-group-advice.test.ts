@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { tooManyVoters } from '../../src/group/option-warnings.js'
+import { tooManyVoters } from '../../src/group/advice/option-warnings.js'
 
 const adviceFor = (voters: number, clients: number) =>
   tooManyVoters({

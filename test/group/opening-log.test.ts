@@ -1,6 +1,6 @@
 import type { JoinOptions, Waiting } from 'tutti'
 import { expect, test } from 'vitest'
-import { awaitLog } from '../../src/group/opening-log.js'
+import { awaitLog } from '../../src/group/advice/opening-log.js'
 import { checkOptions } from '../../src/runtime/options.js'
 import { simHost } from '../log/hosts.js'
 

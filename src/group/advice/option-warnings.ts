@@ -1,6 +1,6 @@
-import type { CheckedOptions } from '../runtime/options.js'
-import { Topology } from '../wire/topology.js'
-import type { AgreedView } from '../wire/view-codec.js'
+import type { CheckedOptions } from '../../runtime/options.js'
+import { Topology } from '../../wire/topology.js'
+import type { AgreedView } from '../../wire/view-codec.js'
 
 /**
  * Matches white space at either end, and characters that are invisible or look like a space, except inside an emoji.

@@ -1,7 +1,7 @@
-import type { DeliveredEvent, StateEvent } from '../base/delivery.js'
-import type { ViewEvent } from '../base/types.js'
-import { isRolledBack, keeps } from '../wire/ancestry.js'
-import type { AgreedView } from '../wire/view-codec.js'
+import type { DeliveredEvent, StateEvent } from '../../base/delivery.js'
+import type { ViewEvent } from '../../base/types.js'
+import { isRolledBack, keeps } from '../../wire/ancestry.js'
+import type { AgreedView } from '../../wire/view-codec.js'
 
 /**
  * Notices when a member without a log joins a group that may lack messages which that member has delivered. A member

@@ -1,5 +1,5 @@
-import type { MemberContext } from '../runtime/context.js'
-import type { AgreedView } from '../wire/view-codec.js'
+import type { MemberContext } from '../../runtime/context.js'
+import type { AgreedView } from '../../wire/view-codec.js'
 
 /** How long the extra member of a rolling deployment may run before an old one leaves. */
 const SURGE_MS = 60_000

@@ -1,6 +1,6 @@
-import { listed } from '../base/prose.js'
-import { FROM_ADVICE } from '../base/reader.js'
-import type { ExclusionReason } from '../base/types.js'
+import { listed } from '../../base/prose.js'
+import { FROM_ADVICE } from '../../base/reader.js'
+import type { ExclusionReason } from '../../base/types.js'
 
 /** What an exclusion can cost a member with a log, which catches up on the messages of the group itself. */
 export interface Unreplayed {

@@ -1,10 +1,10 @@
 import { channel } from 'node:diagnostics_channel'
 import type { EventEmitter } from 'node:events'
-import { TuttiError } from '../base/errors.js'
-import { healthText } from '../base/health.js'
-import type { ClockPort } from '../base/ports.js'
-import { clause, listed } from '../base/prose.js'
-import { adviceOn } from '../base/slow-sequencer.js'
+import { TuttiError } from '../../base/errors.js'
+import { healthText } from '../../base/health.js'
+import type { ClockPort } from '../../base/ports.js'
+import { clause, listed } from '../../base/prose.js'
+import { adviceOn } from '../../base/slow-sequencer.js'
 import type {
   DiskFault,
   Endpoint,
@@ -15,18 +15,18 @@ import type {
   SlowSequencer,
   View,
   ViewChange,
-} from '../base/types.js'
-import type { EngineEvent } from '../protocol/contract/events.js'
-import type { Reporter } from '../runtime/context.js'
-import { isBlocking } from '../runtime/disk-monitor.js'
-import type { Lost } from '../runtime/in-flight.js'
-import { warn } from '../runtime/logger.js'
-import type { CheckedOptions } from '../runtime/options.js'
-import type { Waiting } from '../runtime/wait-monitor.js'
-import { textOf } from '../wire/endpoints.js'
-import type { AgreedView } from '../wire/view-codec.js'
+} from '../../base/types.js'
+import type { EngineEvent } from '../../protocol/contract/events.js'
+import type { Reporter } from '../../runtime/context.js'
+import { isBlocking } from '../../runtime/disk-monitor.js'
+import type { Lost } from '../../runtime/in-flight.js'
+import { warn } from '../../runtime/logger.js'
+import type { CheckedOptions } from '../../runtime/options.js'
+import type { Waiting } from '../../runtime/wait-monitor.js'
+import { textOf } from '../../wire/endpoints.js'
+import type { AgreedView } from '../../wire/view-codec.js'
+import { type GroupEvents, type Listeners, listenerError } from '../listeners.js'
 import { exclusionText, exclusionWarning, type Resumption } from './exclusion-warning.js'
-import { type GroupEvents, type Listeners, listenerError } from './listeners.js'
 import { ignoredOptions, invisibleDifference, tooManyVoters } from './option-warnings.js'
 
 /** The group that emits the events. */

@@ -1,8 +1,8 @@
-import { abortable } from '../base/async.js'
-import type { LogPort } from '../base/ports.js'
-import type { StartTimer } from '../log/disk.js'
-import type { CheckedOptions } from '../runtime/options.js'
-import { REPORT_AFTER_MS } from '../runtime/wait-monitor.js'
+import { abortable } from '../../base/async.js'
+import type { LogPort } from '../../base/ports.js'
+import type { StartTimer } from '../../log/disk.js'
+import type { CheckedOptions } from '../../runtime/options.js'
+import { REPORT_AFTER_MS } from '../../runtime/wait-monitor.js'
 import { waitingToJoin } from './diagnostics.js'
 
 /**

@@ -1,9 +1,9 @@
-import type { PeerContact } from '../base/ports.js'
-import { clause } from '../base/prose.js'
-import type { MemberContext } from '../runtime/context.js'
-import { textOf } from '../wire/endpoints.js'
-import { PORTS_PER_HOST } from '../wire/limits.js'
-import type { AgreedView } from '../wire/view-codec.js'
+import type { PeerContact } from '../../base/ports.js'
+import { clause } from '../../base/prose.js'
+import type { MemberContext } from '../../runtime/context.js'
+import { textOf } from '../../wire/endpoints.js'
+import { PORTS_PER_HOST } from '../../wire/limits.js'
+import type { AgreedView } from '../../wire/view-codec.js'
 
 const SHOWN_MAX = 8
 /** Longer than DNS usually lists a pod that is gone, or one whose process has yet to start. */

@@ -1,11 +1,11 @@
-import type { Ports } from '../base/ports.js'
-import type { Endpoint } from '../base/types.js'
-import { byzantineTagOf } from '../protocol/byzantine/transport/group-tag.js'
-import type { Mismatches } from '../protocol/seal/mismatches.js'
-import { Notices, noticeOf } from '../protocol/seal/notices.js'
-import type { CheckedOptions } from '../runtime/options.js'
-import { kindOf, OK, validateHeader } from '../wire/header.js'
-import { HAS_NO_SECRET, isSealedFor, NOTICE, sealedTagOf } from '../wire/sealed.js'
+import type { Ports } from '../../base/ports.js'
+import type { Endpoint } from '../../base/types.js'
+import { byzantineTagOf } from '../../protocol/byzantine/transport/group-tag.js'
+import type { Mismatches } from '../../protocol/seal/mismatches.js'
+import { Notices, noticeOf } from '../../protocol/seal/notices.js'
+import type { CheckedOptions } from '../../runtime/options.js'
+import { kindOf, OK, validateHeader } from '../../wire/header.js'
+import { HAS_NO_SECRET, isSealedFor, NOTICE, sealedTagOf } from '../../wire/sealed.js'
 
 /**
  * Returns a check for dropped datagrams, which warns if their sender has this group's name, but a secret or the other

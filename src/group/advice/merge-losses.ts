@@ -1,6 +1,6 @@
-import type { DeliveredEvent, Delivery, StateEvent } from '../base/delivery.js'
-import type { ViewEvent } from '../base/types.js'
-import type { AgreedView } from '../wire/view-codec.js'
+import type { DeliveredEvent, Delivery, StateEvent } from '../../base/delivery.js'
+import type { ViewEvent } from '../../base/types.js'
+import type { AgreedView } from '../../wire/view-codec.js'
 
 export interface MergeHost {
   /** Whether that channel belongs to a protocol, and not to the application. */

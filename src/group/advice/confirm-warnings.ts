@@ -1,6 +1,6 @@
-import type { MemberContext } from '../runtime/context.js'
-import { holdsSeat } from '../wire/seats.js'
-import type { AgreedView } from '../wire/view-codec.js'
+import type { MemberContext } from '../../runtime/context.js'
+import { holdsSeat } from '../../wire/seats.js'
+import type { AgreedView } from '../../wire/view-codec.js'
 
 /** How long a rolling restart may take for one server. */
 const RESTART_MS = 60_000
