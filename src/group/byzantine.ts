@@ -128,7 +128,7 @@ function startServices(membership: ByzantineSetup, host: ModeHost): ModeServices
     replicas.memory.stop?.()
     return journal?.close()
   }
-  return { transfer, replicas, reconfigurer, crashTolerant: undefined, close }
+  return { transfer, replicas, reconfigurer, crashTolerant: undefined, parts: [], close }
 }
 
 function reportDamage(journal: ByzantineJournal, roster: Roster, { context, disk, onLogError }: ModeHost): void {

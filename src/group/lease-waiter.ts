@@ -1,8 +1,9 @@
 import type { TuttiError } from '../base/errors.js'
 import type { MemberContext } from '../runtime/context.js'
+import type { MemberPart } from '../runtime/member-parts.js'
 
 /** Reports when members that are not in the view can no longer act for the group. */
-export class LeaseWaiter {
+export class LeaseWaiter implements MemberPart {
   readonly #context: MemberContext
   /** By incarnation: the calls that wait for the end of that member. */
   readonly #waiting = new Map<string, PromiseWithResolvers<void>>()
@@ -19,18 +20,21 @@ export class LeaseWaiter {
   async gone(incarnation: string): Promise<void> {
     if (this.#error !== undefined) throw this.#error
     const waiting = this.#waiting.getOrInsertComputed(incarnation, () => Promise.withResolvers<void>())
-    this.poll()
+    this.#poll()
     return waiting.promise
   }
 
-  /** Checks the waiting calls again, after a new view or a delay. */
-  poll(): void {
+  onView(): void {
+    this.#poll()
+  }
+
+  #poll(): void {
     const members = new Set(this.#context.view?.members.map(({ incarnation }) => incarnation))
     const absent = [...this.#waiting].filter(([incarnation]) => !members.has(incarnation))
     const { driver, clock, engine } = this.#context
     const leaseMs = engine.status.formerLeasesEndMs - clock.now()
     if (absent.length === 0 || leaseMs === Number.POSITIVE_INFINITY) return
-    if (leaseMs > 0) return driver.after(leaseMs, () => this.poll())
+    if (leaseMs > 0) return driver.after(leaseMs, () => this.#poll())
     for (const [incarnation, { resolve }] of absent) {
       this.#waiting.delete(incarnation)
       resolve()
@@ -38,7 +42,7 @@ export class LeaseWaiter {
   }
 
   /** Rejects the waiting calls, because this member has left and learns nothing more about the others. */
-  end(error: TuttiError): void {
+  close(error: TuttiError): void {
     this.#error = error
     for (const { reject } of this.#waiting.values()) reject(error)
     this.#waiting.clear()

@@ -3,10 +3,12 @@ import { messageOf, TuttiError } from '../base/errors.js'
 import type { HostPort, Resident } from '../base/ports.js'
 import { listed } from '../base/prose.js'
 import type { ViewEvent } from '../base/types.js'
+import type { EngineEvent } from '../protocol/contract/events.js'
 import type { Keyring } from '../protocol/seal/keyring.js'
 import { textOf } from '../wire/endpoints.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import type { MemberContext } from './context.js'
+import type { MemberPart } from './member-parts.js'
 import type { OneHost } from './one-host.js'
 import type { CheckedOptions } from './options.js'
 
@@ -24,7 +26,7 @@ export const holdsData = ({ state, log }: CheckedOptions): boolean => state !== 
  * its view or has ended, or until it meets a neighbour that has already waited. Of two processes, the one that
  * registers later sees the other, so they cannot both commit alone.
  */
-export class Neighbours {
+export class Neighbours implements MemberPart {
   readonly #context: MemberContext
   readonly #oneHost: OneHost
   readonly #host: HostPort | undefined
@@ -83,8 +85,13 @@ export class Neighbours {
     else if (this.#look()) this.#end()
   }
 
-  /** The group may have confirmed something that this member lacks. */
-  onLeftBehind(): void {
+  onEvent(event: EngineEvent): void {
+    // Whoever re-forms the group gives up the missing members.
+    if (event.type === 'stale' && event.as === 're-former') this.onVouched()
+  }
+
+  onStintEnded(isStale: boolean): void {
+    if (!isStale) return
     if (this.#standing === 'current') this.#standing = 'doubtful'
     this.#absent = []
   }

@@ -2,6 +2,7 @@ import { optionError, type TuttiError } from '../base/errors.js'
 import type { Member, ViewEvent } from '../base/types.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import type { MemberContext } from './context.js'
+import type { MemberPart } from './member-parts.js'
 import type { CheckedOptions } from './options.js'
 
 /** The option of `join` that makes everything in this member strict, if any. */
@@ -19,7 +20,7 @@ export function strictOptionOf({ log, state, safe }: CheckedOptions): string | u
  * notice a split while it lasts. But tutti can refuse the deployment while its network works, which is normally at its
  * first start. Only the newcomer is refused, so a stranger cannot break a process that was there first.
  */
-export class OneHost {
+export class OneHost implements MemberPart {
   readonly #context: MemberContext
   /** The addresses that this member has had. Its neighbours may not have announced a move yet. */
   readonly #addresses = new Set<string>()
@@ -54,7 +55,6 @@ export class OneHost {
     return this.#addresses.has(endpoint.address)
   }
 
-  /** Must be called after `MemberContext.install`. */
   onView(event: ViewEvent): void {
     const { agreed, change } = event
     const { rank, self } = this.#context

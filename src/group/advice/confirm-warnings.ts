@@ -1,12 +1,13 @@
+import type { ViewEvent } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
+import type { MemberPart } from '../../runtime/member-parts.js'
 import { holdsSeat } from '../../wire/seats.js'
-import type { AgreedView } from '../../wire/view-codec.js'
 
 /** How long a rolling restart may take for one server. */
 const RESTART_MS = 60_000
 
 /** Names the members that keep this member's `confirm: 'majority'` from taking effect. */
-export class ConfirmWarnings {
+export class ConfirmWarnings implements MemberPart {
   readonly #context: MemberContext
   /** Names of the servers that lack the option. */
   #lacking = ''
@@ -15,7 +16,7 @@ export class ConfirmWarnings {
     this.#context = context
   }
 
-  onView(view: AgreedView): void {
+  onView({ agreed: view }: ViewEvent): void {
     const { options, driver } = this.#context
     if (options.confirm === undefined) return
     const servers = view.members.filter(peer => peer.confirm === undefined && holdsSeat(view, peer))

@@ -1,5 +1,6 @@
 import { channel } from 'node:diagnostics_channel'
 import type { EventEmitter } from 'node:events'
+import type { DeliveredEvent, StateEvent } from '../../base/delivery.js'
 import { TuttiError } from '../../base/errors.js'
 import { healthText } from '../../base/health.js'
 import type { ClockPort } from '../../base/ports.js'
@@ -13,24 +14,24 @@ import type {
   Health,
   Member,
   SlowSequencer,
-  View,
-  ViewChange,
+  ViewEvent,
 } from '../../base/types.js'
 import type { EngineEvent } from '../../protocol/contract/events.js'
 import type { Reporter } from '../../runtime/context.js'
 import { isBlocking } from '../../runtime/disk-monitor.js'
 import type { Lost } from '../../runtime/in-flight.js'
 import { warn } from '../../runtime/logger.js'
+import type { MemberPart } from '../../runtime/member-parts.js'
 import type { CheckedOptions } from '../../runtime/options.js'
 import type { Waiting } from '../../runtime/wait-monitor.js'
 import { textOf } from '../../wire/endpoints.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { type GroupEvents, type Listeners, listenerError } from '../listeners.js'
 import { exclusionText, exclusionWarning, type Resumption } from './exclusion-warning.js'
-import { ignoredOptions, invisibleDifference, tooManyVoters } from './option-warnings.js'
+import { invisibleDifference } from './option-warnings.js'
 
 /** The group that emits the events. */
-type Subject = EventEmitter<GroupEvents> & { readonly name: string; readonly self: Member }
+export type ReportingGroup = EventEmitter<GroupEvents> & { readonly name: string }
 
 const viewChannel = channel('tutti:view')
 const blockedChannel = channel('tutti:blocked')
@@ -77,53 +78,45 @@ export function waitingToJoin(options: CheckedOptions, reason: 'log' | 'peers' |
  * Reports the state of a group to its listeners, its logger and the diagnostics channels. Views and messages go through
  * the `EventQueue` instead.
  */
-export class Diagnostics implements Reporter {
+export class Diagnostics implements Reporter, MemberPart {
   readonly #blocks = new Set<string>()
-  readonly #group: Subject
+  readonly #group: ReportingGroup
   readonly #options: CheckedOptions
-  #hasAdvised = false
+  readonly #self: () => Member
   readonly #listeners: Listeners
   #hasQuorum = false
   #hasNetworkFailed = false
   /** In this stint. */
   #hasReportedLoss = false
-  /** The last warning about group-wide options. */
-  #ignored: string | undefined
   /** Faults that were found before the application could add listeners. Null afterwards. */
   #earlyFaults: FaultyEvent[] | null = []
 
-  constructor(group: Subject, options: CheckedOptions, listeners: Listeners) {
+  constructor(group: ReportingGroup, options: CheckedOptions, listeners: Listeners, self: () => Member) {
     this.#group = group
     this.#options = options
     this.#listeners = listeners
+    this.#self = self
     const difference = invisibleDifference(options.group)
     if (difference !== undefined) this.warn('TUTTI_GROUP_NAME', difference)
   }
 
-  /** Compares this member's options with those of a new view. After a merge, another founder's values apply. */
-  compareOptions(view: AgreedView): void {
-    const ignored = ignoredOptions(this.#options, view)
-    if (ignored !== undefined && ignored !== this.#ignored) this.warn('TUTTI_OPTION_IGNORED', ignored)
-    this.#ignored = ignored
-    // A warning from one member is enough.
-    const isSenior = view.members[0].incarnation === this.#group.self.incarnation
-    const advice = isSenior && this.#options.votersMax === undefined ? tooManyVoters(view) : undefined
-    if (advice !== undefined && !this.#hasAdvised) this.warn('TUTTI_LARGE_GROUP', advice)
-    this.#hasAdvised ||= advice !== undefined
+  /** A member of a Byzantine group skips to a checkpoint with the same engine, and gets its view again. */
+  onBatch(batch: readonly (DeliveredEvent | StateEvent)[], hasView: boolean): void {
+    if (!hasView) return
+    for (const event of batch)
+      if (event.type === 'excluded') this.#onRejoining(event.incarnation, event.reason, 'checkpoint')
   }
 
-  /** This member has a new view, which the application has not received yet. */
-  onView(view: View, change: ViewChange): void {
+  onView({ view, change }: ViewEvent): void {
     viewChannel.publish({ group: this.#group, view, change })
-    const { address, port } = this.#group.self.endpoint
+    const { address, port } = this.#self().endpoint
     const names = view.members.map(({ name }) => name)
     const left = change.departures.map(({ member: { name }, reason }) => ({ name, reason }))
     const fields = { view: view.id, members: names.length, names, left, endpoint: `${address} ${port}` }
     this.#options.logger?.info(fields, 'view')
   }
 
-  /** Reports an event of the engine. */
-  handle(event: EngineEvent): void {
+  onEvent(event: EngineEvent): void {
     const group = this.#group
     if (event.type === 'quorum') this.#onQuorum(event.hasQuorum)
     else if (event.type === 'leader') this.#emit('leader', event.leader)
@@ -204,12 +197,12 @@ export class Diagnostics implements Reporter {
       this.warn('TUTTI_DISK', `the disk of the log${log ? ` in ${log.dir}` : ''} ${DISK_PROBLEMS[fault]}`)
     this.#emit('disk', fault)
     if (isBlocking(fault) || isBlocking(before))
-      this.handle({ type: isBlocking(fault) ? 'blocked' : 'unblocked', reason: 'log', waiting: [group.self.name] })
+      this.onEvent({ type: isBlocking(fault) ? 'blocked' : 'unblocked', reason: 'log', waiting: [this.#self().name] })
   }
 
   /** Reports the absent members that transactions are waiting for. The list is empty once they no longer wait. */
   onCommitBlocked(waiting: readonly string[]): void {
-    this.handle({ type: waiting.length > 0 ? 'blocked' : 'unblocked', reason: 'commit', waiting })
+    this.onEvent({ type: waiting.length > 0 ? 'blocked' : 'unblocked', reason: 'commit', waiting })
   }
 
   onLost(sends: readonly Lost[], clock: ClockPort): void {
@@ -223,11 +216,11 @@ export class Diagnostics implements Reporter {
   onExcluded(incarnation: string, reason: ExclusionReason, resumption: Resumption, suggestsFrom: boolean): void {
     excludedChannel.publish({ group: this.#group, incarnation, reason })
     this.#onQuorum(false)
-    this.onRejoining(incarnation, reason, resumption, suggestsFrom)
+    this.#onRejoining(incarnation, reason, resumption, suggestsFrom)
   }
 
   /** This member has fallen out of the group. If that can cost messages and nobody listens, the process warns. */
-  onRejoining(incarnation: string, reason: ExclusionReason, resumption: Resumption, suggestsFrom = false): void {
+  #onRejoining(incarnation: string, reason: ExclusionReason, resumption: Resumption, suggestsFrom = false): void {
     const { logger } = this.#options
     logger?.warn({ incarnation, reason }, exclusionText(reason, resumption, suggestsFrom))
     const isHeard = logger !== undefined || this.#group.listenerCount('rejoining') > 0 || excludedChannel.hasSubscribers
@@ -276,8 +269,8 @@ export class Diagnostics implements Reporter {
   }
 
   /** This member has sent to a group of its own, although the group was running at that endpoint. */
-  onOverlooked(at: Endpoint): void {
-    if (this.#hasReportedLoss) return
+  onOverlooked(at: Endpoint, hasMerged: boolean): void {
+    if (this.#hasReportedLoss || (hasMerged && this.#group.listenerCount('merged') > 0)) return
     const problem =
       `this member created a group of its own, because the member at ${textOf(at)} answered too late. ` +
       'What this member sent while it was alone has reached no other member'
@@ -345,6 +338,10 @@ export class Diagnostics implements Reporter {
     const isHeard = call === 'send' && !NEVER_BLOCKED.includes(reason) && group.listenerCount('blocked') > 0
     if (isHeard || logger || listener || group.listenerCount('waiting') > 0 || waitingChannel.hasSubscribers) return
     this.warn('TUTTI_WAITING', text)
+  }
+
+  onLeft(): void {
+    this.#emit('left')
   }
 
   /** Returns whether a listener has emptied the application's state. */

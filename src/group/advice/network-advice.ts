@@ -1,9 +1,10 @@
 import type { PeerContact } from '../../base/ports.js'
 import { clause } from '../../base/prose.js'
+import type { ViewEvent } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
+import type { MemberPart } from '../../runtime/member-parts.js'
 import { textOf } from '../../wire/endpoints.js'
 import { PORTS_PER_HOST } from '../../wire/limits.js'
-import type { AgreedView } from '../../wire/view-codec.js'
 
 const SHOWN_MAX = 8
 /** Longer than DNS usually lists a pod that is gone, or one whose process has yet to start. */
@@ -37,7 +38,7 @@ function answersOf(contacts: readonly PeerContact[]): string {
  * Warns once if a member has never met another host, although `peers` keeps listing some. Each of those hosts may run a
  * group of its own, and no call would wait or fail.
  */
-export class IsolationWatch {
+export class IsolationWatch implements MemberPart {
   readonly #context: MemberContext
   #state: 'new' | 'watching' | 'over' = 'new'
 
@@ -45,7 +46,7 @@ export class IsolationWatch {
     this.#context = context
   }
 
-  onView({ members }: AgreedView): void {
+  onView({ agreed: { members } }: ViewEvent): void {
     if (members.some(({ endpoint }) => endpoint.address !== members[0].endpoint.address)) this.#state = 'over'
     if (this.#state !== 'new' || this.#context.driver.peerContacts === undefined) return
     this.#state = 'watching'

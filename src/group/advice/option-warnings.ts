@@ -1,3 +1,6 @@
+import type { ViewEvent } from '../../base/types.js'
+import type { MemberContext } from '../../runtime/context.js'
+import type { MemberPart } from '../../runtime/member-parts.js'
 import type { CheckedOptions } from '../../runtime/options.js'
 import { Topology } from '../../wire/topology.js'
 import type { AgreedView } from '../../wire/view-codec.js'
@@ -39,6 +42,30 @@ export function invisibleDifference(name: string): string | undefined {
   )
 }
 
+/** Compares this member's options with those of each view. After a merge, another founder's values apply. */
+export class OptionWarnings implements MemberPart {
+  readonly #context: MemberContext
+  /** The last warning about group-wide options. */
+  #ignored: string | undefined
+  #hasAdvised = false
+
+  constructor(context: MemberContext) {
+    this.#context = context
+  }
+
+  onView({ agreed: view }: ViewEvent): void {
+    const { options, reporter, self } = this.#context
+    const ignored = ignoredOptions(options, view)
+    if (ignored !== undefined && ignored !== this.#ignored) reporter.warn('TUTTI_OPTION_IGNORED', ignored)
+    this.#ignored = ignored
+    // A warning from one member is enough.
+    const isSenior = view.members[0].incarnation === self.incarnation
+    const advice = isSenior && options.votersMax === undefined ? tooManyVoters(view) : undefined
+    if (advice !== undefined && !this.#hasAdvised) reporter.warn('TUTTI_LARGE_GROUP', advice)
+    this.#hasAdvised ||= advice !== undefined
+  }
+}
+
 /** With more voters than this, heartbeats are a noticeable load. */
 const UNLIMITED_VOTERS_MAX = 32
 
@@ -61,7 +88,7 @@ const asWritten = ({ failureTimeoutMs, slowMs, messageBytesMax }: GroupWide) => 
 })
 
 /** Names the group-wide options that this member has set to other values than its group's. */
-export function ignoredOptions(
+function ignoredOptions(
   { explicit, rules, messageBytesMax, voter }: CheckedOptions,
   view: AgreedView,
 ): string | undefined {

@@ -2,6 +2,7 @@ import { clause, listed } from '../../base/prose.js'
 import type { Blocker } from '../../protocol/engine/engine.js'
 import type { MemberEngine } from '../../protocol/engine/member-engine.js'
 import type { MemberContext } from '../../runtime/context.js'
+import type { DiskMonitor } from '../../runtime/disk-monitor.js'
 import type { Neighbours } from '../../runtime/neighbours.js'
 import type { CheckedOptions } from '../../runtime/options.js'
 import type { SendManager } from '../../runtime/send-manager.js'
@@ -14,31 +15,46 @@ import { holdsSeat } from '../../wire/seats.js'
 import { awaitsStakeholders, hasStakeholders } from '../../wire/stakeholders.js'
 import { awaitsSeat } from '../../wire/topology.js'
 import { type AgreedView, headcount, lacksVoters } from '../../wire/view-codec.js'
+import type { MemberNetwork } from '../member/network.js'
+import { awaitedNeighbours, type ModeServices } from '../mode.js'
 import { networkAdvice, portsFrom } from './network-advice.js'
 
 /** Members that the network keeps apart each believe that they are the first. */
 const ifRunning = (context: MemberContext): string =>
   `If the other members are already running, ${networkAdvice(context)}`
 
-/**
- * Returns the application's call that is waiting now, or null. An excluded member counts as waiting in `join`.
- * @param neighbours  if `join` and safe sends wait for them
- */
-export function pendingCall(
-  context: MemberContext,
-  sends: SendManager,
-  services: ServiceRegistry,
-  transfer: Transfer,
-  neighbours: Neighbours | undefined,
-): Pending | null {
+interface WaitingMember {
+  readonly context: MemberContext
+  readonly sends: SendManager
+  readonly registry: ServiceRegistry
+  readonly services: ModeServices
+  readonly network: MemberNetwork
+  readonly disk: DiskMonitor
+}
+
+/** Returns the application's call that is waiting now, or null. An excluded member counts as waiting in `join`. */
+export function pendingCall(member: WaitingMember): Pending | null {
+  const { services, network, disk } = member
+  const pending = apparentWait(member)
+  if (pending === null) return null
+  // A fault of this member itself comes first, because it explains what else the member sees.
+  const { linkProblem } = network.port
+  if (linkProblem !== undefined) return blamingLink(pending, linkProblem)
+  const loss = services.crashTolerant?.healer?.remedyForLoss
+  if (loss !== undefined) return blamingLoss(pending, loss)
+  if (disk.fault === 'damaged' && services.crashTolerant !== undefined) return blamingDamage(pending)
+  return network.mismatches.secretsDiffer ? blamingSecrets(pending) : pending
+}
+
+function apparentWait({ context, sends, registry, services }: WaitingMember): Pending | null {
   const { phase, hasJoined } = context.lifecycle
   if (phase === 'closed') return null
   const call = phase === 'leaving' ? 'leave' : hasJoined && context.engine.view ? 'send' : 'join'
   return (
-    absentNeighbours(call, neighbours) ??
-    blocked(call, context, transfer) ??
+    absentNeighbours(call, awaitedNeighbours(context, services)) ??
+    blocked(call, context, services.transfer) ??
     tooFewVoters(call, context) ??
-    services.pending ??
+    registry.pending ??
     heldTell(context, sends) ??
     unanswered(call, context, sends)
   )
@@ -70,27 +86,27 @@ const ABSENCES: readonly Waiting['reason'][] = [
   'unanswered',
 ]
 
-export function blamingSecrets(pending: Pending | null): Pending | null {
-  if (pending === null || !ABSENCES.includes(pending.reason)) return pending
+function blamingSecrets(pending: Pending): Pending {
+  if (!ABSENCES.includes(pending.reason)) return pending
   const problem =
     "another process uses this group's name with a different secret, or only one of the two processes has a secret"
   return { ...pending, remedy: `${problem}. Compare the secrets first. If they are not the cause: ${pending.remedy}` }
 }
 
 /** Without a link all others seem absent, and the usual remedies, such as `reform`, would do harm. */
-export const blamingLink = (pending: Pending | null, problem: string): Pending | null =>
-  pending === null || pending.reason === 'log' ? pending : { ...pending, remedy: problem }
+const blamingLink = (pending: Pending, problem: string): Pending =>
+  pending.reason === 'log' ? pending : { ...pending, remedy: problem }
 
 const DAMAGED =
   "this member's log is damaged. It will be replaced once a majority of the servers is running without this member. " +
   'Start the other servers'
 
-export const blamingDamage = (pending: Pending | null): Pending | null =>
-  pending?.call === 'join' ? { ...pending, reason: 'log', remedy: DAMAGED } : pending
+const blamingDamage = (pending: Pending): Pending =>
+  pending.call === 'join' ? { ...pending, reason: 'log', remedy: DAMAGED } : pending
 
 /** A change that is not confirmed holds up all events after it, so the usual reasons would mislead. */
-export const blamingLoss = (pending: Pending | null, remedy: string): Pending | null =>
-  pending === null || pending.reason === 'no-quorum' ? pending : { ...pending, reason: 'log', remedy }
+const blamingLoss = (pending: Pending, remedy: string): Pending =>
+  pending.reason === 'no-quorum' ? pending : { ...pending, reason: 'log', remedy }
 
 const absentNeighbours = (call: Waiting['call'], neighbours: Neighbours | undefined): Pending | null =>
   neighbours?.remedy === undefined ? null : { call, reason: 'state', members: [], remedy: neighbours.remedy }

@@ -1,11 +1,13 @@
+import type { ViewEvent } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
+import type { MemberPart } from '../../runtime/member-parts.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 
 /** How long the extra member of a rolling deployment may run before an old one leaves. */
 const SURGE_MS = 60_000
 
 /** Warns once if the group has outgrown its stated size, which then no longer protects its locks and writes. */
-export class SizeWarnings {
+export class SizeWarnings implements MemberPart {
   readonly #context: MemberContext
   #hasWarned = false
   #view: AgreedView | undefined
@@ -16,7 +18,7 @@ export class SizeWarnings {
     this.#context = context
   }
 
-  onView(view: AgreedView): void {
+  onView({ agreed: view }: ViewEvent): void {
     const staying = new Set(view.members.map(({ incarnation }) => incarnation))
     const hasVoterLeft = this.#view?.members.some(({ voter, incarnation }) => voter && !staying.has(incarnation))
     this.#view = view

@@ -91,13 +91,12 @@ export class Member {
     this.#nowMs = nowMs
     this.engine = new Engine(config, randomId(config.random), nowMs)
     const sink = {
-      deliver: (batch: (DeliveredEvent | StateEvent)[]) => this.#deliver(batch),
       onEvent: (event: EngineEvent) => this.#handle(event),
       onNetworkError: raise,
       onLogError: raise,
     }
     this.#driver = new Driver(this.engine, this.#ports(), sink, 0)
-    this.#driver.start()
+    this.#driver.start({ deliver: batch => this.#deliver(batch) })
   }
 
   /** Sends to the group, or to one member. Returns TAKEN, PENDING or REFUSED. */

@@ -150,7 +150,7 @@ export const contractMutants = [
   {
     name: 'contract: a lineage gives way in silence',
     file: 'src/group/advice/merge-losses.ts',
-    find: 'this.#host.onLoss(view)',
+    find: 'this.#diagnostics.onGivenWay(view)',
     replace: 'void view',
     tests: ['test/protocol/scenarios/newcomers.test.ts'],
   },

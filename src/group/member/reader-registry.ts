@@ -1,5 +1,5 @@
-import { isRunning, type Reader } from '../base/reader.js'
-import type { MemberContext } from '../runtime/context.js'
+import { isRunning, type Reader } from '../../base/reader.js'
+import type { MemberContext } from '../../runtime/context.js'
 
 /** A reader that takes no message for this long may itself be waiting for `leave`. */
 const STALL_MS = 1_000

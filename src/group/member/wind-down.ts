@@ -1,4 +1,4 @@
-import type { MemberContext } from '../runtime/context.js'
+import type { MemberContext } from '../../runtime/context.js'
 import { ReaderRegistry } from './reader-registry.js'
 
 /** How long a leaving member waits for the application's work. The work may itself be waiting for `leave`. */
