@@ -1,18 +1,28 @@
 import { setMaxListeners } from 'node:events'
 import { aborted } from '../base/async.js'
-import { TuttiError } from '../base/errors.js'
+import { invariant, TuttiError } from '../base/errors.js'
 import type { ExclusionReason } from '../base/types.js'
 
 /** 'stopping': the member has begun to leave, but accepts calls until the application's work has ended. */
 export type LifecyclePhase = 'joining' | 'joined' | 'stopping' | 'leaving' | 'closed'
 
+const SUCCESSORS: Record<LifecyclePhase, readonly LifecyclePhase[]> = {
+  joining: ['joined', 'stopping', 'closed'],
+  joined: ['stopping', 'closed'],
+  stopping: ['leaving', 'closed'],
+  // An exclusion or a refusal makes the member leave while its wind-down is still running.
+  leaving: ['leaving', 'closed'],
+  // A log that does not close is a further cause.
+  closed: ['closed'],
+}
+
 /** The phases of a member, and the signal of its current incarnation. */
 export class Lifecycle {
-  phase: LifecyclePhase = 'joining'
   /** `join` has resolved. */
   hasJoined = false
   /** The simulator has ended this member's process, and has then aborted its signals. No call settles any more. */
   isHalted = false
+  #phase: LifecyclePhase = 'joining'
   /** A fatal error has ended the membership, after `join` had resolved and before any call of `leave`. */
   #hasFailed = false
   readonly #failed = Promise.withResolvers<void>()
@@ -28,17 +38,21 @@ export class Lifecycle {
     this.#left.promise.catch(() => {})
   }
 
+  get phase(): LifecyclePhase {
+    return this.#phase
+  }
+
   /** The member is leaving, or has left. */
   get isLeaving(): boolean {
-    return this.phase === 'stopping' || this.phase === 'leaving' || this.phase === 'closed'
+    return this.#phase === 'stopping' || this.#phase === 'leaving' || this.#phase === 'closed'
   }
 
   get acceptsCalls(): boolean {
-    return this.phase !== 'leaving' && this.phase !== 'closed'
+    return this.#phase !== 'leaving' && this.#phase !== 'closed'
   }
 
   get isClosed(): boolean {
-    return this.phase === 'closed'
+    return this.#phase === 'closed'
   }
 
   /** Aborts when the group excludes the member, its lineage ends, or it leaves. */
@@ -73,9 +87,11 @@ export class Lifecycle {
     if (this.isClosed) throw this.error
   }
 
+  /** `join` resolves. The member may have begun to leave before. */
   onJoined(): void {
+    invariant(!this.hasJoined && !this.isClosed, '`join` resolves once, and not after the member has closed')
     this.hasJoined = true
-    if (this.phase === 'joining') this.phase = 'joined'
+    if (this.#phase === 'joining') this.#enter('joined')
   }
 
   /** Ends this incarnation. Unless the member is leaving, the next one has a new signal. */
@@ -85,7 +101,7 @@ export class Lifecycle {
   }
 
   onFatalError(): void {
-    this.#hasFailed ||= this.phase === 'joined'
+    this.#hasFailed ||= this.#phase === 'joined'
   }
 
   /** Aborts the signal, although the member neither leaves nor continues. */
@@ -95,7 +111,7 @@ export class Lifecycle {
   }
 
   stop(): void {
-    this.phase = 'stopping'
+    this.#enter('stopping')
   }
 
   /** Aborts the signal of a member that is leaving. */
@@ -104,22 +120,28 @@ export class Lifecycle {
   }
 
   leave(): void {
-    this.phase = 'leaving'
+    this.#enter('leaving')
     this.#incarnation.abort()
   }
 
   close(cause: TuttiError | undefined): void {
     this.onFatalError()
-    this.phase = 'closed'
+    this.#enter('closed')
     this.#cause = cause
     this.#incarnation.abort(cause && abortedBy(cause))
   }
 
   /** Settles `left`, once the ports are closed and all events have been emitted. */
   settle(): void {
+    invariant(this.isClosed, '`leave` settles only after the member has closed')
     if (this.#cause === undefined) this.#left.resolve()
     else this.#left.reject(this.#cause)
     if (this.#hasFailed) this.#failed.resolve()
+  }
+
+  #enter(next: LifecyclePhase): void {
+    invariant(SUCCESSORS[this.#phase].includes(next), `a member that is ${this.#phase} is never ${next} next`)
+    this.#phase = next
   }
 }
 

@@ -1,5 +1,5 @@
 import { Delivery } from '../base/delivery.js'
-import type { TuttiError } from '../base/errors.js'
+import { invariant, type TuttiError } from '../base/errors.js'
 import type { ViewEvent } from '../base/types.js'
 import type { ReservedChannel } from '../wire/channel-tags.js'
 import type { MemberContext } from './context.js'
@@ -31,6 +31,7 @@ export class ServiceRegistry {
 
   register<S extends Service>(name: ReservedChannel, create: (channel: ServiceChannel) => S): S {
     const channel = this.channel(name)
+    invariant(!this.has(channel.tag), 'a reserved channel has one service')
     const service = create(channel)
     this.#services.set(channel.tag, { service, channel })
     return service

@@ -1,4 +1,5 @@
 import type { Delivery } from '../../base/delivery.js'
+import { invariant } from '../../base/errors.js'
 import { SizeClassPool, type Slab } from '../../base/slab.js'
 import type { Driver } from '../driver.js'
 
@@ -51,6 +52,7 @@ export class UnreadLedger {
   readonly countsAsRead = (delivery: Delivery): boolean => this.#entries.get(delivery)?.state === 'counted as read'
 
   park(delivery: Delivery): void {
+    invariant(!this.countsAsRead(delivery), 'a delivery that counts as read is never parked')
     this.#move(delivery, { state: 'parked', bytes: delivery.bytes + DELIVERY_BYTES })
   }
 
