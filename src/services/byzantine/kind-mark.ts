@@ -1,6 +1,6 @@
-// The rule of replica/state-kind.ts must begin at the same change for every copy and every replay, and a log from before
-// 0.11 can have changes that break it. So the rule begins at a *mark*: an ordinary change of a state that nobody can
-// open. No snapshot ever replaces it.
+// The rule of replica/state-kind.ts must begin at the same change for every copy and every replay, and a log from
+// before 0.11 can have changes that break it. So the rule begins at a *mark*: an ordinary change of a state that nobody
+// can open. No snapshot ever replaces it.
 
 import type { StateMessage, StateTable } from './state-table.js'
 
