@@ -301,7 +301,7 @@ export class SimCluster<App extends Application = Application> {
   pause(host: string, ms: number, how: 'pause' | 'suspend' = 'pause'): void {
     const process = this.process(host)
     if (!process?.isActive) return
-    this.application(host)!.onPaused?.(ms)
+    this.application(host)!.onPaused?.(ms, how)
     process.pause(ms, how)
   }
 

@@ -6,7 +6,7 @@ export interface Observation {
 /** What the processes of every workload record. The checkers ignore notes, which are for people. */
 export type ProcessObservation =
   | { type: 'stop'; how: string }
-  | { type: 'pause'; ms: number }
+  | { type: 'pause'; ms: number; how?: 'pause' | 'suspend' }
   | { type: 'error'; code?: string; message: string }
   | { type: 'note'; text: string }
 

@@ -20,7 +20,7 @@ export interface Application {
   readonly isReady?: boolean
   /** Leaves the group, and records a failure to do so. Default: `process.leave()`. */
   leave?(): void
-  onPaused?(ms: number): void
+  onPaused?(ms: number, how: 'pause' | 'suspend'): void
   /** A rejecting firewall divides the hosts, and this one is inside it or outside. */
   onWalledOff?(id: number, isInside: boolean): void
   /**

@@ -22,8 +22,8 @@ export class RecordingApplication<All extends Observation, Stage extends Recordi
     return this.#pending > 0 ? `waits for ${this.#pending} calls` : undefined
   }
 
-  onPaused(ms: number): void {
-    this.note({ type: 'pause', ms })
+  onPaused(ms: number, how: 'pause' | 'suspend'): void {
+    this.note({ type: 'pause', ms, how })
   }
 
   onStopped(how: string): void {

@@ -27,7 +27,7 @@ const event = (
   previous?: number,
   value?: number,
   cause: EntriesRecord<'event'>['cause'] = 'write',
-): Line => ['a', { type: 'event', key, previous, value, cause }]
+): Line => ['a', { type: 'event', key, previous, value, cause, self: 'a' }]
 const set = (call: number, key: string, lifetime = {}): Line[] => [
   ...done(call, { op: 'set', key, ...lifetime }),
   event(key, undefined, call),
@@ -54,6 +54,13 @@ const undone = (write: Line[], ...between: Line[]): Line[] => [
 ]
 const UNCONFIRMED = use(1, 'set').slice(0, 1)
 const WAIT: Line[] = Array(20).fill(['sim', { type: 'note', text: '' }])
+/** After an exclusion, b applies the write of an entry that is overdue by then. */
+const CAUGHT_UP: Line[] = [
+  ...set(1, 'k', { ttl: 5 }),
+  ...WAIT,
+  ['b', { type: 'event', key: 'k', previous: undefined, value: 1, cause: 'write', self: 'B' }],
+  calm({ k: 1 }, 'b'),
+]
 const rejected = (code: string, message: string): Line[] => [
   ['a', { type: 'call', call: 1, op: 'increment' }],
   ['a', { type: 'reject', call: 1, code, message }],
@@ -96,7 +103,8 @@ test.each<[string, Line[]]>([
 const BROKEN: [string, string, Line[]][] = [
   ['never-early', 'of 500 ms', [...set(1, 'k', { ttl: 500 }), event('k', 1, undefined, 'expired')]],
   ['never-early', 'of Infinity ms', [...set(1, 'k'), event('k', 1, undefined, 'expired')]],
-  ['expiry', 'still has k', [...set(1, 'k', { ttl: 5 }), ...WAIT, calm({ k: 1 })]],
+  ['never-late', 'still has k', [...set(1, 'k', { ttl: 5 }), ...WAIT, calm({ k: 1 })]],
+  ['never-late', 'still has k', CAUGHT_UP],
   ['renewal', 'lost the write 2', [...set(1, OWN, { ttl: 5 }), ...set(2, OWN), calm({})]],
   ['equal-entries', 'than a', [calm({}), calm({ k: 1 }, 'b')]],
   ['goes-with-owner', 'view without a', [...set(1, 'k', { ephemeral: true }), view('b', 'b', { k: 1 })]],
@@ -139,6 +147,15 @@ test('with different clocks, an entry may expire early only if no member of the 
   expect(violationsOf(expiredIn('bc'), true)).toEqual([])
   expect(violationsOf(expiredIn('ac'), true)).toEqual([expect.stringContaining('never-early')])
   expect(violationsOf(expiredIn('bc'))).toEqual([expect.stringContaining('never-early')])
+})
+
+test('an entry may be late only beside the previous release, or if the clocks differ and nobody has timed it', () => {
+  const late = [expect.stringContaining('never-late')]
+  const older: Line = ['c', { type: 'view', self: 'c', members: ['c'], isOlder: true }]
+  expect(violationsOf([older, ...CAUGHT_UP])).toEqual([])
+  expect(violationsOf([older, ...stops('c'), ...CAUGHT_UP])).toEqual(late)
+  expect(violationsOf(CAUGHT_UP, true)).toEqual(late)
+  expect(violationsOf(CAUGHT_UP.toSpliced(-1, 0, ...stops('a')), true)).toEqual([])
 })
 
 test('every checker has a broken history', () => {

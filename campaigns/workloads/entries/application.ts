@@ -140,7 +140,7 @@ export class EntryUser extends RecordingApplication<EntriesObservation, EntriesS
     group.on('view', async ({ members }) => {
       const view = viewOf(group, members)
       this.#heardAs = view.self
-      this.note(view)
+      this.note({ ...view, isOlder: this.process.isOld || undefined })
       // The map follows in the same turn, which may bring a further view.
       await Promise.resolve()
       const isCurrent = this.#currentIn === group.signal && !group.signal.aborted && members === group.view.members
@@ -160,7 +160,7 @@ export class EntryUser extends RecordingApplication<EntriesObservation, EntriesS
     for await (const { key, value, previous, cause } of map.watch({ initial: true })) {
       // After an exclusion, the listeners get the new view only behind the replay of the log.
       if (cause === 'left' && this.#heardAs !== group.self.incarnation) this.note(viewOf(group, group.view.members))
-      this.note({ type: 'event', key, value, previous, cause })
+      this.note({ type: 'event', key, value, previous, cause, self: group.self.incarnation })
       if (!key.startsWith(ACCOUNT)) continue
       this.#watched.set(key, value ?? 0)
       void this.#call({ op: 'other' }, () => this.process.sleep(0).then(() => this.audit('watcher')))

@@ -53,38 +53,69 @@ const confirmedBefore = (run: Run, entry: EntriesRecord): Operation[] =>
 function* neverEarly(run: Run): Generator<Finding> {
   for (const event of run.history.all('event')) {
     if (event.cause !== 'expired') continue
-    const { atMs = 0, ttl = Number.POSITIVE_INFINITY } = writeOf(run, event.key, event.previous) ?? {}
+    const write = writeOf(run, event.key, event.previous)
+    const { atMs = 0, ttl = Number.POSITIVE_INFINITY } = write ?? {}
     if (event.atMs >= atMs + ttl) continue
-    if (run.clocksDiffer && Number.isFinite(ttl) && !wasTimerRunning(run, event)) continue
+    if (run.clocksDiffer && Number.isFinite(ttl) && !wasTimerRunning(run, write!)) continue
     yield found(event, `saw ${event.key} expire after ${event.atMs - atMs} of ${ttl} ms`)
   }
 }
 
-/** Whether the view in which the entry expired had a process that had applied its write. */
-function wasTimerRunning({ history }: Run, { key, previous }: EntriesRecord<'event'>): boolean {
-  const events = history.all('event').filter(event => event.key === key)
-  const first = events.find(event => event.cause === 'expired' && event.previous === previous)!
+/** Whether the view in which the entry expired had a process that could tell the age of its write. */
+function wasTimerRunning({ history }: Run, write: Operation): boolean {
+  const events = history.all('event').filter(event => event.key === write.key)
+  const first = events.find(event => event.cause === 'expired' && event.previous === write.call)!
   const views = history.all('view')
   const { members = [] } = views.findLast(({ process, atMs }) => process === first.process && atMs <= first.atMs) ?? {}
+  const isPresent = (process: string) => history.all('view', process).some(({ self }) => members.includes(self))
+  // A process that catches up from its log goes by the writer's clock, if the writer is there.
   return events
-    .filter(({ cause, value, atMs }) => cause === 'write' && value === previous && atMs <= first.atMs)
-    .some(write => views.some(({ process, self }) => process === write.process && members.includes(self)))
+    .filter(({ cause, value, atMs }) => cause === 'write' && value === write.call && atMs <= first.atMs)
+    .some(event => isPresent(event.process) && (isFirstHand(history, event, write) || isPresent(write.process)))
 }
 
-/** In a calm group, no entry is more than 1.5 s overdue. */
-function* expiry(run: Run): Generator<Finding> {
-  const events = run.history.all('event')
-  for (const calm of run.history.all('calm')) {
+/** Whether the process saw the write as it was delivered, and not after an exclusion. */
+const isFirstHand = (history: EntriesHistory, event: EntriesRecord<'event'>, write: Operation): boolean =>
+  event.cause === 'write' &&
+  history.all('view', event.process).some(({ self, atMs }) => self === event.self && atMs <= write.atMs)
+
+/** In a calm group, no entry is more than 1.5 s overdue, counted from when the first process saw it. */
+function* neverLate(run: Run): Generator<Finding> {
+  const { history } = run
+  for (const calm of history.all('calm')) {
     for (const [key, value] of Object.entries(calm.copy)) {
       const write = writeOf(run, key, value)
       if (write?.ttl === undefined) continue
-      const sightings = events.filter(event => event.key === key && event.value === value)
-      const applied = sightings.filter(({ cause }, i) => cause === 'write' || i === 0 || run.clocksDiffer)
-      const lateMs = calm.atMs - Math.max(write.atMs, ...applied.map(({ atMs }) => atMs)) - write.ttl
+      const seen = history
+        .all('event')
+        .filter(event => event.key === key && event.value === value && isBefore(event, calm))
+      const starts = mayHaveRestarted(run, write, seen, calm) ? seen : seen.slice(0, 1)
+      const startMs = Math.max(write.atMs, ...starts.map(({ atMs }) => atMs))
+      const lateMs = calm.atMs - startMs - write.ttl - sleptMs(history, startMs, calm.atMs)
       if (lateMs > LATE_MS_MAX) yield found(calm, `still has ${key}, ${Math.round(lateMs)} ms after its time`)
     }
   }
 }
+
+/** Whether a process that got the entry later may have given it up to its whole time again. */
+function mayHaveRestarted(
+  { history, clocksDiffer }: Run,
+  write: Operation,
+  seen: readonly EntriesRecord<'event'>[],
+  calm: EntriesRecord<'calm'>,
+): boolean {
+  const hasRunIn = (fromMs: number, process: string) => history.stopMs(process) >= fromMs
+  if (history.all('view').some(view => view.isOlder && isBefore(view, calm) && hasRunIn(write.atMs, view.process)))
+    return true
+  return clocksDiffer && !seen.some(event => hasRunIn(calm.atMs, event.process) && isFirstHand(history, event, write))
+}
+
+/** For how long hosts were suspended in that period. Their timers stood still. */
+const sleptMs = (history: EntriesHistory, fromMs: number, untilMs: number): number =>
+  history
+    .all('pause')
+    .filter(({ how }) => how === 'suspend')
+    .reduce((sum, { atMs, ms }) => sum + Math.max(0, Math.min(atMs + ms, untilMs) - Math.max(atMs, fromMs)), 0)
 
 /** A confirmed permanent write stays, also if it has raced with an expiry. */
 function* renewal(run: Run): Generator<Finding> {
@@ -246,7 +277,7 @@ function* noErrors({ history }: Run): Generator<Finding> {
 
 export const ENTRY_CHECKERS: WorkloadCheckers<Run> = {
   'never-early': neverEarly,
-  expiry,
+  'never-late': neverLate,
   renewal,
   'equal-entries': agreement,
   'goes-with-owner': goesWithOwner,

@@ -36,6 +36,8 @@ export type EntriesObservation =
       readonly type: 'view'
       readonly self: string
       readonly members: readonly string[]
+      /** The process runs the previous release. */
+      readonly isOlder?: true | undefined
       readonly copy?: MapContents | undefined
     }
   | ({ readonly type: 'call'; readonly call: number } & EntriesCall)
@@ -52,6 +54,8 @@ export type EntriesObservation =
       readonly value: number | undefined
       readonly previous: number | undefined
       readonly cause: WatchCause
+      /** The incarnation of the process. */
+      readonly self: string
     }
   /** The group is calm. All members record this at the same time. */
   | { readonly type: 'calm'; readonly copy: MapContents }

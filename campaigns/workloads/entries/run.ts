@@ -31,7 +31,7 @@ class EntriesRun {
   readonly #history: EntriesRecord[] = []
   readonly #hasLogs: boolean
   readonly #clocksDiffer: boolean
-  readonly #faults: FaultInjector<'visit' | 'stale copy'>
+  readonly #faults: FaultInjector<'visit' | 'stale copy' | 'missed writes'>
 
   constructor(seed: number, options: ClusterOptions) {
     const random = new SeededRandom(seed).fork().fork()
@@ -40,9 +40,8 @@ class EntriesRun {
     let calls = 0
     this.#random = random
     this.#hasLogs = options.logs ?? random.chance(0.4)
-    // Timers from a log rely on the time of day, so only runs with one clock can hold them to their time. The previous
-    // release lets any holder expire entries by them.
-    this.#clocksDiffer = this.#hasLogs && options.release === undefined && seed % 2 === 0
+    // Timers from a log rely on the time of day, so only runs with one clock can hold them to their time.
+    this.#clocksDiffer = this.#hasLogs && seed % 2 === 0
     const log = { dir: 'log', checkpointBytes: random.pick([undefined, 4_096]) }
     const stage: EntriesStage = {
       options: { expect: majorityOf(hosts.length), quorumMin: majority, ...(this.#hasLogs && { log }) },
@@ -63,10 +62,11 @@ class EntriesRun {
       own: {
         visit: { weight: 5, inflict: host => this.#visit(host) },
         'stale copy': { weight: 8, inflict: host => this.#readStaleCopy(host) },
+        'missed writes': { weight: 12, inflict: host => this.#missWrites(host) },
       },
       exemptions: () => [
         {
-          faults: MAJORITY_FAULTS,
+          faults: [...MAJORITY_FAULTS, 'missed writes'],
           when: !this.#hasLogs,
           because: 'the checkers expect the map to survive, but it ends with the last of its copies',
         },
@@ -142,6 +142,23 @@ class EntriesRun {
     }
   }
 
+  /** One member is cut off while the others write. Some or all of those are then down for longer than most entries last. */
+  async #missWrites(host: string): Promise<void> {
+    const [random, cluster] = [this.#random, this.#cluster]
+    const others = shuffled(random, cluster.hosts).filter(other => other !== host)
+    const down = others.slice(random.pick([0, 0, 1]))
+    await this.#work(100)
+    cluster.partition([host])
+    await this.#work(3_000)
+    for (const user of cluster.applications)
+      if (user.isReady) user.set(`timed/${user.process.host}`, { ttl: random.pick([6_000, 15_000]) })
+    await cluster.sim.run(500)
+    cluster.crash(down)
+    await cluster.sim.run(random.pick([500, 8_000]))
+    cluster.heal()
+    cluster.start(down)
+  }
+
   #work(ms: number): Promise<void> {
     const random = this.#random
     return this.#cluster.work(random, ms, random.pick([2, 4, 6]), () => {
@@ -152,7 +169,7 @@ class EntriesRun {
 
   #act(user: EntryUser, key: string): void {
     const random = this.#random
-    const ttl = random.pick([5, 100, 1_500, 3_000])
+    const ttl = random.pick([5, 100, 1_500, 3_000, 6_000])
     if (random.chance(0.4)) {
       const from = random.below(ACCOUNTS)
       user.transfer(from, (from + 1 + random.below(ACCOUNTS - 1)) % ACCOUNTS, 1 + random.below(3))
