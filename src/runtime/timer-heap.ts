@@ -25,18 +25,21 @@ export class TimerHeap<Entry extends Timer> {
     this.#heap.length = 0
   }
 
-  /** Up to `countMax` timers that have ended, in no particular order. */
-  expired(nowMs: number, countMax = Number.POSITIVE_INFINITY): Entry[] {
+  /** Up to `countMax` timers that have ended and are wanted, in no particular order. */
+  expired(nowMs: number, countMax = Number.POSITIVE_INFINITY, isWanted?: (timer: Entry) => boolean): Entry[] {
     const due: Entry[] = []
+    const wanted = isWanted === undefined ? due : []
     const visit = (timer: Entry | undefined): void => {
-      if (timer !== undefined && timer.dueMs <= nowMs && due.length < countMax) due.push(timer)
+      if (timer === undefined || timer.dueMs > nowMs || wanted.length >= countMax) return
+      due.push(timer)
+      if (isWanted?.(timer)) wanted.push(timer)
     }
     visit(this.#heap[0])
     for (const { heapIndex } of due) {
       visit(this.#heap[2 * heapIndex + 1])
       visit(this.#heap[2 * heapIndex + 2])
     }
-    return due
+    return wanted
   }
 
   /** Puts a timer into the free `place`, or above or below it. */

@@ -58,7 +58,7 @@ const FORMAT_2 =
 
 test('a snapshot with lifetimes has format 2, and carries the time that is left', () => {
   const from = { name: 'a', incarnation: '00000000000000aa', endpoint: { address: '10.0.0.1', port: 1 }, voter: true }
-  const machineAt = (now: () => number) => mapMachine({ now, timeOfDay: () => 5_900 })
+  const machineAt = (now: () => number) => mapMachine({ now })
   let nowMs = 100
   const [giver, taker] = [machineAt(() => nowMs), machineAt(() => 7_000)]
   const map = giver.initial()
@@ -75,7 +75,7 @@ test('a snapshot with lifetimes has format 2, and carries the time that is left'
   for (const byte of Buffer.from(FORMAT_2, 'hex')) decoder.write(Uint8Array.of(byte))
   const copy = decoder.end()
   expect([copy.size, copy.lastTimerId, copy.timers.firstDueMs, copy.get('owned')!.owner]).toEqual([3, 1, 7_700, from])
-  const fromLog = taker.inReplay!.decoder!()
+  const fromLog = taker.inReplay!(() => 5_900).decoder!()
   fromLog.write(Buffer.from(FORMAT_2, 'hex'))
   expect(fromLog.end().timers.firstDueMs).toBe(7_100)
   taker.enterView!(copy, [])
@@ -84,6 +84,7 @@ test('a snapshot with lifetimes has format 2, and carries the time that is left'
 })
 
 test('the timers that are due are those of a plain list', { tags: 'slow' }, async () => {
+  const anyId = [[0, Number.POSITIVE_INFINITY]] as const
   const steps = fc.array(fc.tuple(fc.nat(30), fc.option(fc.nat(100))), { size: 'large' })
   const property = fc.property(steps, fc.nat(100), (changes, nowMs) => {
     const [timers, list] = [new Timers(), new Map<number, number>()]
@@ -91,18 +92,20 @@ test('the timers that are due are those of a plain list', { tags: 'slow' }, asyn
       if (list.delete(id)) timers.delete(timers.get(id)!)
       if (dueMs === null) continue
       list.set(id, dueMs)
-      timers.add({ id, key: '', ttlMs: 0, untilMs: 0, dueMs, heapIndex: 0 })
+      timers.add({ id, key: '', ttlMs: 0, untilMs: 0, dueMs, isLogged: false, heapIndex: 0 })
     }
     const due = [...list].filter(([, dueMs]) => dueMs <= nowMs).sort((a, b) => a[1] - b[1] || a[0] - b[0])
-    expect(timers.expired(nowMs, 100)).toEqual(due.map(([id]) => id))
-    expect(timers.expired(nowMs, 3)).toHaveLength(Math.min(3, due.length))
+    expect(new Set(timers.endedRunning(nowMs, 100, anyId).map(({ id }) => id))).toEqual(
+      new Set(due.map(([id]) => id)),
+    )
+    expect(timers.endedRunning(nowMs, 3, anyId)).toHaveLength(Math.min(3, due.length))
     expect(timers.firstDueMs).toBe(Math.min(...list.values()))
   })
   await fc.assert(property, { seed: 1 })
 })
 
 test('no read, change or snapshot depends on how many entries of a former owner are purged', async () => {
-  const machine = mapMachine({ now: () => 0, timeOfDay: () => 0 })
+  const machine = mapMachine({ now: () => 0 })
   const [a, b] = [...'ab'].map(name => ({ name, incarnation: name }) as ChangeOrigin['from'])
   const key = fc.nat(8).map(String)
   const change = fc.oneof(

@@ -48,7 +48,7 @@ export interface MapEffect {
   readonly cause: 'write' | 'expired'
 }
 
-export type MapClock = Pick<ClockPort, 'now' | 'timeOfDay'>
+export type MapClock = Pick<ClockPort, 'now'>
 
 /** How many entries a view purges at once. */
 const PURGED_MAX = 1_024

@@ -10,7 +10,7 @@ import type { Slices } from '../msgpack/slices.js'
 import { collectionParts, SLICE_BYTES } from '../msgpack/slices.js'
 import { Extension } from '../msgpack/types.js'
 import type { Writer } from '../msgpack/writer.js'
-import type { SnapshotDecoder } from './contract.js'
+import type { SnapshotDecoder, WriterClock } from './contract.js'
 import { entryOf, lifetimeBytes, type MapCapture, type MapEntries, type MapEntry } from './map-entries.js'
 import { type EntryTimer, leftMsAt } from './map-timers.js'
 import { SLOT_BYTES, StateSize } from './state-size.js'
@@ -88,7 +88,7 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
   readonly #entries: MapEntries
   readonly #former: MapEntries | undefined
   readonly #formerKeys: Iterator<string> | undefined
-  readonly #isReplay: boolean
+  readonly #timeOfDayAt: WriterClock | undefined
   /** By incarnation. */
   readonly #owners = new Map<string, Member>()
   #header: { readonly count: number; readonly end: number } | undefined
@@ -99,12 +99,12 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
   /**
    * @param entries  an empty map, which the decoder fills
    * @param former  an outdated copy, with which the new one shares what has not changed
-   * @param isReplay  the snapshot is from the log
+   * @param timeOfDayAt  only for a snapshot from the log
    */
-  constructor(entries: MapEntries, former?: MapEntries, isReplay = false) {
+  constructor(entries: MapEntries, former?: MapEntries, timeOfDayAt?: WriterClock) {
     this.#former = former
     this.#formerKeys = former?.keys()
-    this.#isReplay = isReplay
+    this.#timeOfDayAt = timeOfDayAt
     this.#entries = entries
   }
 
@@ -130,7 +130,7 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
     if (format !== FORMAT || typeof lastTimerId !== 'number' || this.#entries.clock === undefined) throw foreign()
     this.#entries.hasLifetimes = true
     this.#entries.lastTimerId = lastTimerId
-    if (this.#isReplay) this.#entries.timers.markLogged(lastTimerId)
+    if (this.#timeOfDayAt && lastTimerId > 0) this.#entries.timers.markLogged(1, lastTimerId)
   }
 
   #readPair(reader: ValueReader): void {
@@ -168,9 +168,10 @@ export class MapDecoder implements SnapshotDecoder<MapEntries> {
 
   /** The time of the transfer is not counted, so the timer ends late rather than early. */
   #timerOf(key: string, [id, ttlMs, untilMs, savedMs]: NonNullable<SavedEntry['timer']>): EntryTimer {
-    const clock = this.#entries.clock!
-    const leftMs = this.#isReplay ? leftMsAt(clock.timeOfDay(), ttlMs, untilMs) : savedMs
-    return { id, key, ttlMs, untilMs, dueMs: clock.now() + leftMs, heapIndex: 0 }
+    const timeOfDayMs = this.#timeOfDayAt?.()
+    const isLogged = timeOfDayMs !== undefined
+    const leftMs = isLogged ? leftMsAt(timeOfDayMs, ttlMs, untilMs) : savedMs
+    return { id, key, ttlMs, untilMs, dueMs: this.#entries.clock!.now() + leftMs, isLogged, heapIndex: 0 }
   }
 
   #ownerOf(saved: SavedEntry['owner']): Member | undefined {

@@ -1,9 +1,11 @@
 import { hasCode, isLost, stateError } from '../../base/errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import { CONTROL } from '../../runtime/traffic.js'
+import { ALL_IDS } from '../machines/id-ranges.js'
 import type { MapChange } from '../machines/map.js'
 import type { Timers } from '../machines/map-timers.js'
 import type { ChangeOptions } from './change-options.js'
+import type { TimerClaims } from './locator.js'
 
 /** Entries in one change. Applying it must not stall the event loop. */
 const BATCH_MAX = 4_096
@@ -16,22 +18,26 @@ const ALARM_MS_MAX = 1_000
 export interface ExpiringMap {
   readonly name: string
   timers(): Timers
-  isSeniorHolder(): boolean
-  loggedTimerIdMax(): number | undefined
+  claims(): TimerClaims | undefined
   send(change: MapChange, options: ChangeOptions): Promise<unknown>
 }
 
+/** `share`: the entries that this member is responsible for. `all`: also those that another one is about to expire. */
+type Scope = 'share' | 'all'
+
 /**
- * Removes the entries whose time is up. Every member times every entry by its own clock, and the most senior one with
- * the map sends the expiry. So a successor needs neither a handover nor the time of day.
+ * Removes the entries whose time is up. Every member times every entry by its own clock, and the first holder with a
+ * running timer for an entry sends its expiry. So a successor needs neither a handover nor the time of day.
  *
- * Timers from a log do rely on the time of day, and end early if this member's clock is ahead of the writer's. So only
- * the copies with the fewest such timers may expire entries, and only once no better copy is expected back.
+ * Logged timers do rely on the time of day, and may end early. So such a timer counts only if no copy has a running one
+ * for that entry, and only once no further copy is expected back.
  */
 export class MapExpiry {
   readonly #context: MemberContext
   readonly #map: ExpiringMap
   #alarmMs = Number.POSITIVE_INFINITY
+  /** The next alarm ends a pause, during which changes cause no review. */
+  #isPausing = false
   #batchMax = BATCH_MAX
   #sweeping: Promise<void> | undefined
   #endStandby: (() => void) | undefined
@@ -45,22 +51,16 @@ export class MapExpiry {
   /** The first timer may have changed. */
   review(): void {
     const { firstDueMs } = this.#map.timers()
-    if (firstDueMs >= this.#alarmMs || this.#sweeping !== undefined || this.#isOver) return
+    if (firstDueMs >= this.#alarmMs || this.#isPausing || this.#sweeping !== undefined || this.#isOver) return
     const nowMs = this.#context.clock.now()
     if (firstDueMs > nowMs) this.#setAlarm(Math.min(firstDueMs, nowMs + ALARM_MS_MAX), nowMs)
-    else if (this.#map.isSeniorHolder() && this.#context.reachesQuorum) void this.sweep()
-    else this.#setAlarm(nowMs + STANDBY_MS, nowMs)
+    else void this.#sweep('share')
   }
 
   /** Resolves when the entries that are due now are gone, or when this member cannot remove them. */
-  sweep(): Promise<void> {
-    this.#sweeping ??= this.#expire(this.#context.clock.now()).then(pauseMs => {
-      this.#sweeping = undefined
-      const nowMs = this.#context.clock.now()
-      if (pauseMs > 0) this.#setAlarm(nowMs + pauseMs, nowMs)
-      else this.review()
-    })
-    return this.#sweeping
+  async sweep(): Promise<void> {
+    if (this.#sweeping !== undefined) await this.#sweeping
+    return this.#sweep('all')
   }
 
   close(): void {
@@ -72,18 +72,28 @@ export class MapExpiry {
     return this.#isClosed || this.#context.lifecycle.isLeaving
   }
 
+  #sweep(scope: Scope): Promise<void> {
+    const sweeping = this.#expire(scope, this.#context.clock.now()).then(pauseMs => {
+      if (this.#sweeping !== sweeping) return
+      this.#sweeping = undefined
+      if (pauseMs === 0) return this.review()
+      const nowMs = this.#context.clock.now()
+      this.#isPausing = true
+      this.#setAlarm(nowMs + pauseMs, nowMs)
+    })
+    this.#sweeping = sweeping
+    return sweeping
+  }
+
   /** Returns how long to wait before the next attempt. */
-  async #expire(nowMs: number): Promise<number> {
-    while (!this.#isOver && this.#context.reachesQuorum) {
-      const timers = this.#map.timers()
-      const expire = timers.expired(nowMs, this.#batchMax)
-      if (expire.length === 0) break
-      const loggedIdMax = timers.loggedId > 0 ? this.#map.loggedTimerIdMax() : 0
-      if (loggedIdMax === undefined) {
+  async #expire(scope: Scope, nowMs: number): Promise<number> {
+    while (!this.#isOver && this.#map.timers().firstDueMs <= nowMs) {
+      const expire = this.#context.reachesQuorum ? this.#endedIds(scope, nowMs) : []
+      if (expire === 'undecided') {
         await this.#standBy()
         continue
       }
-      if (timers.loggedId > loggedIdMax) return STANDBY_MS
+      if (expire.length === 0) return STANDBY_MS
       try {
         // Conditional: in another copy, these ids may belong to other timers.
         await this.#map.send({ expire }, { conditional: true, traffic: CONTROL })
@@ -97,6 +107,19 @@ export class MapExpiry {
       }
     }
     return 0
+  }
+
+  /** The next batch, in the order of the timers' ends. Only a sweep of all entries waits for what is `undecided`. */
+  #endedIds(scope: Scope, nowMs: number): number[] | 'undecided' {
+    const [timers, claims] = [this.#map.timers(), this.#map.claims()]
+    const isDecided = claims !== undefined && !claims.awaitsSurvivors
+    const runningIds = scope === 'all' ? ALL_IDS : (claims?.leftBySeniors ?? [])
+    const loggedIds = isDecided && (scope === 'all' || claims.isFirst) ? claims.unclaimed : []
+    const running = timers.endedRunning(nowMs, this.#batchMax, runningIds)
+    const ended = [...running, ...timers.endedLogged(nowMs, this.#batchMax - running.length, loggedIds)]
+    const mustWait = scope === 'all' && !isDecided && ended.length === 0
+    if (mustWait && timers.endedLogged(nowMs, 1, claims?.unclaimed ?? ALL_IDS).length > 0) return 'undecided'
+    return ended.sort((a, b) => a.dueMs - b.dueMs || a.id - b.id).map(({ id }) => id)
   }
 
   /** No timer fires after this member has left, so `close` ends the pause too. */
@@ -113,6 +136,7 @@ export class MapExpiry {
     this.#context.driver.after(atMs - nowMs, () => {
       if (this.#alarmMs !== atMs) return
       this.#alarmMs = Number.POSITIVE_INFINITY
+      this.#isPausing = false
       this.review()
     })
   }

@@ -107,25 +107,6 @@ describe('an entry with a ttl', () => {
     expect(sim.nowMs - endMs).toBeLessThan(50)
   })
 
-  test('never ends early at a member that catches up, whatever its clock says', { tags: 'slow' }, async () => {
-    const { sim, exclude, start, a, b } = await mapWorld(LOGS)
-    sim.crash('c')
-    sim.setClock('c', 60_000)
-    const c = await start('c')
-    const awayFromMs = sim.nowMs
-    const back = await exclude('c')
-    const endMs = sim.nowMs + 8_000
-    await sim.until(a.map.set('k', 1, { ttl: 8_000 }))
-    for (const { map } of [a, b]) map.close()
-    await sim.run(2_000)
-    await back()
-    await sim.until(c.map.sync())
-    const awayMs = sim.nowMs - awayFromMs
-    await sim.runUntil(() => !c.map.has('k'))
-    expect(sim.nowMs - endMs).toBeGreaterThanOrEqual(0)
-    expect(sim.nowMs - endMs).toBeLessThan(awayMs)
-  })
-
   test('is gone when the map opens after a restart of all servers, before they have a lease', {
     tags: 'slow',
   }, async () => {

@@ -1,3 +1,4 @@
+import type { Group } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { expect, test } from 'vitest'
 import { Simulation } from '../../setup/any-hosts.js'
@@ -10,9 +11,11 @@ const TTL_MS = 12_000
 /** Three servers whose clocks are two minutes ahead of their client's. By their logs, the client's entry is overdue. */
 async function world(seed: number, areDedicated: boolean) {
   const sim = new Simulation({ seed })
+  const groups = new Map<string, Group>()
   const maps = new Map<string, ReplicatedMap<number>>()
   const open = async (name: string, options: object) => {
     const group = await sim.join('shop', { name, failureTimeoutMs: 3_000, ...options })
+    groups.set(name, group)
     if (!('witness' in options)) maps.set(name, await sim.until(ReplicatedMap.open<number>(group, 'sessions')))
   }
   const server = { servers: 3, log: { dir: 'log' }, confirm: 'majority', ...(areDedicated && { witness: true }) }
@@ -34,7 +37,7 @@ async function world(seed: number, areDedicated: boolean) {
     expect(sim.nowMs - endMs).toBeGreaterThanOrEqual(0)
     expect(sim.nowMs - endMs).toBeLessThan(500)
   }
-  return { sim, maps, web, client, restart, expectOnTime }
+  return { sim, groups, maps, web, client, restart, expectOnTime }
 }
 
 test('an entry keeps its time when two of three servers restart', async () => {
@@ -59,11 +62,11 @@ test.each([1, 2, 3])('opening the map does not expire by the log (seed %i)', { t
 })
 
 test('entries expire by the logs once no running timer is left', { tags: 'slow' }, async () => {
-  const { sim, web, client, restart } = await world(1, true)
+  const { sim, groups, web, client, restart } = await world(1, true)
   await restart('abc')
   await sim.until(web.sync())
   expect(web.has('ann')).toBe(true)
-  web.close()
+  await sim.until(groups.get('web')!.leave())
   await sim.run(500)
   expect((await client('late')).size).toBe(0)
 })

@@ -5,15 +5,19 @@ import type { MemberContext } from '../../../runtime/context.js'
 const WAIT_MS = 4_000
 
 /**
- * The members that may have outlived a restart of this one: those of the last view in its log. Restarted servers can
- * form a view before such a member is back with its running timers. So they expire nothing by their logs until then.
+ * The members that may have timed entries while this one was down or excluded: those of its last view before that.
+ * Servers can form a view before such a member is back with its running timers. So they expire nothing by their logs
+ * until then.
  */
 export class Survivors {
   readonly #context: MemberContext
   readonly #onTimeout: () => void
   /** By name, because a member returns as a new incarnation. */
   #awaited: readonly string[]
-  #hasDeadline = false
+  /** The members of the last view. */
+  #present: readonly string[] = []
+  /** Identifies the deadline of the wait, once it has one. */
+  #deadline: object | undefined
 
   constructor(context: MemberContext, onTimeout: () => void) {
     this.#context = context
@@ -26,12 +30,18 @@ export class Survivors {
   }
 
   /** @param isEstablished  the view admits clients, and lets entries expire */
-  onView({ members }: View, isEstablished: boolean): void {
-    this.#awaited = this.#awaited.filter(former => !members.some(({ name }) => name === former))
-    if (!this.areAwaited || !isEstablished || this.#hasDeadline) return
-    this.#hasDeadline = true
+  onView({ members }: View, hasStayed: boolean, isEstablished: boolean): void {
+    if (!hasStayed && this.#context.journal !== undefined) {
+      this.#awaited = [...new Set([...this.#awaited, ...this.#present])]
+      this.#deadline = undefined
+    }
+    this.#present = members.map(({ name }) => name)
+    this.#awaited = this.#awaited.filter(former => !this.#present.includes(former))
+    if (!this.areAwaited || !isEstablished || this.#deadline !== undefined) return
+    const deadline = {}
+    this.#deadline = deadline
     this.#context.driver.after(WAIT_MS, () => {
-      if (!this.areAwaited) return
+      if (!this.areAwaited || this.#deadline !== deadline) return
       this.#awaited = []
       this.#onTimeout()
     })
