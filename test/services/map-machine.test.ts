@@ -95,9 +95,7 @@ test('the timers that are due are those of a plain list', { tags: 'slow' }, asyn
       timers.add({ id, key: '', ttlMs: 0, untilMs: 0, dueMs, isLogged: false, heapIndex: 0 })
     }
     const due = [...list].filter(([, dueMs]) => dueMs <= nowMs).sort((a, b) => a[1] - b[1] || a[0] - b[0])
-    expect(new Set(timers.endedRunning(nowMs, 100, anyId).map(({ id }) => id))).toEqual(
-      new Set(due.map(([id]) => id)),
-    )
+    expect(new Set(timers.endedRunning(nowMs, 100, anyId).map(({ id }) => id))).toEqual(new Set(due.map(([id]) => id)))
     expect(timers.endedRunning(nowMs, 3, anyId)).toHaveLength(Math.min(3, due.length))
     expect(timers.firstDueMs).toBe(Math.min(...list.values()))
   })

@@ -65,13 +65,21 @@ function* neverEarly(run: Run): Generator<Finding> {
 function wasTimerRunning({ history }: Run, write: Operation): boolean {
   const events = history.all('event').filter(event => event.key === write.key)
   const first = events.find(event => event.cause === 'expired' && event.previous === write.call)!
-  const views = history.all('view')
-  const { members = [] } = views.findLast(({ process, atMs }) => process === first.process && atMs <= first.atMs) ?? {}
-  const isPresent = (process: string) => history.all('view', process).some(({ self }) => members.includes(self))
+  const writes = events.filter(
+    ({ cause, value, atMs }) => cause === 'write' && value === write.call && atMs <= first.atMs,
+  )
+  const isIn = ({ members }: EntriesRecord<'view'>, process: string) =>
+    history.all('view', process).some(({ self }) => members.includes(self))
+  // `open` expires an entry without an event. The first one then comes from a process that catches up.
+  const views = history.all('view').filter(({ atMs }) => atMs <= first.atMs)
+  const missed = views.filter(view => isBefore(write, view) && !isIn(view, first.process))
+  const current = views.filter(({ process }) => process === first.process).slice(-1)
   // A process that catches up from its log goes by the writer's clock, if the writer is there.
-  return events
-    .filter(({ cause, value, atMs }) => cause === 'write' && value === write.call && atMs <= first.atMs)
-    .some(event => isPresent(event.process) && (isFirstHand(history, event, write) || isPresent(write.process)))
+  return [...missed, ...current].every(view =>
+    writes.some(
+      event => isIn(view, event.process) && (isFirstHand(history, event, write) || isIn(view, write.process)),
+    ),
+  )
 }
 
 /** Whether the process saw the write as it was delivered, and not after an exclusion. */

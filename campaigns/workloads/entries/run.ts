@@ -142,7 +142,7 @@ class EntriesRun {
     }
   }
 
-  /** One member is cut off while the others write. Some or all of those are then down for longer than most entries last. */
+  /** One member is cut off while the others write. Some or all of those are then down for a while. */
   async #missWrites(host: string): Promise<void> {
     const [random, cluster] = [this.#random, this.#cluster]
     const others = shuffled(random, cluster.hosts).filter(other => other !== host)

@@ -10,7 +10,7 @@ export interface EntryTimer extends Timer {
   readonly id: number
   readonly key: string
   readonly ttlMs: number
-  /** When the timer ends, by the writer's time of day. Only a member that reads the entry from its log relies on this. */
+  /** When the timer ends, by the writer's time of day. Only a logged timer relies on this. */
   readonly untilMs: number
   /** When it ends, by this member's monotonic clock. */
   dueMs: number

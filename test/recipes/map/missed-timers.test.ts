@@ -19,7 +19,11 @@ async function world(aheadMs: Record<string, number> = {}, options: object = {})
     group,
     map: await sim.until(ReplicatedMap.open<number>(group, 'tokens')),
   })
-  const start = async (...names: string[]) => Promise.all((await Promise.all(names.map(join))).map(open))
+  const start = async (...names: string[]) => {
+    const groups = await Promise.all(names.map(join))
+    await sim.runUntil(() => groups.every(({ view }) => view.members.length >= 3))
+    return Promise.all(groups.map(open))
+  }
   for (const [host, ms] of Object.entries(aheadMs)) sim.setClock(host, ms)
   const [a, b, c] = await start('a', 'b', 'c')
   await sim.until(a.map.set('first', 1))

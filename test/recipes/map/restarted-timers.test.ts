@@ -1,4 +1,3 @@
-import type { Group } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
 import { expect, test } from 'vitest'
 import { Simulation } from '../../setup/any-hosts.js'
@@ -8,15 +7,14 @@ allowWarnings(...FAULT_WARNINGS, 'TUTTI_MESSAGES_REMOVED')
 
 const TTL_MS = 12_000
 
-/** Three servers whose clocks are two minutes ahead of their client's. By their logs, the client's entry is overdue. */
+/** Three servers whose clocks are two minutes ahead of a writer that has left. By their logs, its entry is overdue. */
 async function world(seed: number, areDedicated: boolean) {
   const sim = new Simulation({ seed })
-  const groups = new Map<string, Group>()
   const maps = new Map<string, ReplicatedMap<number>>()
   const open = async (name: string, options: object) => {
     const group = await sim.join('shop', { name, failureTimeoutMs: 3_000, ...options })
-    groups.set(name, group)
     if (!('witness' in options)) maps.set(name, await sim.until(ReplicatedMap.open<number>(group, 'sessions')))
+    return group
   }
   const server = { servers: 3, log: { dir: 'log' }, confirm: 'majority', ...(areDedicated && { witness: true }) }
   const start = (names: string) => Promise.all([...names].map(name => open(name, server)))
@@ -29,15 +27,17 @@ async function world(seed: number, areDedicated: boolean) {
   for (const name of 'abc') sim.setClock(name, 120_000)
   await start('abc')
   const web = await client('web')
+  const writer = await open('writer', { voter: false })
   const endMs = sim.nowMs + TTL_MS
-  await sim.until(web.set('ann', 1, { ttl: TTL_MS }))
+  await sim.until(maps.get('writer')!.set('ann', 1, { ttl: TTL_MS }))
+  await sim.until(writer.leave())
   await sim.run(300)
   const expectOnTime = async (map: ReplicatedMap<number>) => {
     await sim.runUntil(() => !map.has('ann') || sim.nowMs > endMs + 1_000)
     expect(sim.nowMs - endMs).toBeGreaterThanOrEqual(0)
     expect(sim.nowMs - endMs).toBeLessThan(500)
   }
-  return { sim, groups, maps, web, client, restart, expectOnTime }
+  return { sim, maps, web, client, restart, expectOnTime }
 }
 
 test('an entry keeps its time when two of three servers restart', async () => {
@@ -62,11 +62,11 @@ test.each([1, 2, 3])('opening the map does not expire by the log (seed %i)', { t
 })
 
 test('entries expire by the logs once no running timer is left', { tags: 'slow' }, async () => {
-  const { sim, groups, web, client, restart } = await world(1, true)
+  const { sim, web, client, restart } = await world(1, true)
   await restart('abc')
   await sim.until(web.sync())
   expect(web.has('ann')).toBe(true)
-  await sim.until(groups.get('web')!.leave())
+  web.close()
   await sim.run(500)
   expect((await client('late')).size).toBe(0)
 })
