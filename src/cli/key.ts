@@ -47,10 +47,13 @@ function printSecret(): void {
   process.stdout.write(`${randomBytes(32).toString('base64url')}\n`)
 }
 
-/** The shell creates the file of a redirection, and usually lets all users read it. */
+/**
+ * The shell creates the file of a redirection, and usually lets all users read it. A file that is closed to them stays as
+ * it is, because a service may read it through its group.
+ */
 function makePrivate(fd: number): void {
   const stats = fstatSync(fd)
-  if (!stats.isFile() || (stats.mode & 0o077) === 0) return
+  if (!stats.isFile() || (stats.mode & 0o007) === 0) return
   try {
     fchmodSync(fd, 0o600)
   } catch (cause) {

@@ -83,6 +83,16 @@ test.runIf(process.platform !== 'win32')('the file of `tutti key --secret` is pr
   expect(readFileSync(path, 'utf8')).toMatch(/^[\w-]{43}\n$/)
 })
 
+test.skipIf(process.platform === 'win32').each([
+  ['640', '640'],
+  ['664', '600'],
+])('a file for a secret with the mode %s then has the mode %s', (before, after) => {
+  const path = `${dir}/mode-${before}`
+  const script = `: > "$2"; chmod ${before} "$2"; "$0" "$1" key --secret >> "$2"`
+  execFileSync('sh', ['-c', script, process.execPath, distFile('src/cli/main.js'), path])
+  expect((statSync(path).mode & 0o777).toString(8)).toBe(after)
+})
+
 test.each(['--peers', '--servers'])('the password in a URL after %s is not printed', async flag => {
   const { code, stderr } = await runHere('witness', ...ownGroup(), flag, 'nats://app:hunter2@127.0.0.1:4222')
   expect([code, stderr]).toEqual([2, expect.stringMatching(/^(?!.*hunter2).*peers/s)])
