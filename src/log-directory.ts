@@ -9,11 +9,12 @@ import { checkNodeVersion } from './base/node-version.js'
 import { type BackupSummary, isByzantineBackup, openWholeBackup, verifyBackup } from './log/backup/reader.js'
 import { restore } from './log/backup/restore.js'
 import { copyStoppedLog } from './log/backup/stopped.js'
-import { type Disk, naming } from './log/disk.js'
+import { type Disk, isGone, logError, naming } from './log/disk.js'
+import { loneGuard } from './log/migration.js'
 import { type Reformed, type ReformOptions, reform } from './log/reform.js'
 import { type RemovedMessage, removedMessages } from './log/removed-messages.js'
 import { type Salvaged, salvage } from './log/salvage.js'
-import { isLogFile } from './log/segment.js'
+import { GUARD, isLogFile } from './log/segment.js'
 import { setAside } from './log/set-aside.js'
 import { type LogSummary, summarize } from './log/summary.js'
 import { backupByzantineLog, inspectByzantineBackup, restoreByzantineLog } from './log-directory/byzantine-backups.js'
@@ -97,7 +98,7 @@ export async function backupLog(dir: string, file: string, byzantine?: Byzantine
   file = readPath('file', file)
   // No member can use a log on a read-only mount, such as a snapshot of a volume.
   const disk = await lockExisting(dir).catch(error =>
-    error.code === 'EROFS' ? openExisting(dir) : Promise.reject(error),
+    error.cause?.code === 'EROFS' ? openExisting(dir) : Promise.reject(error),
   )
   return withDisk(disk, async () => {
     if (byzantine !== undefined) return backupByzantineLog(disk, file, byzantine)
@@ -156,7 +157,15 @@ async function isByzantine(file: string, options: unknown): Promise<boolean> {
   throw optionError(`${file} is not the backup of a Byzantine group: leave out --members.`)
 }
 
-const withDisk = <T>(disk: Disk, use: (disk: Disk) => Promise<T>): Promise<T> => use(disk).finally(() => disk.release())
+async function withDisk<T>(disk: Disk, use: (disk: Disk) => Promise<T>): Promise<T> {
+  try {
+    return await use(disk)
+  } catch (error) {
+    throw (error as NodeJS.ErrnoException).code === 'EACCES' ? logError(disk, '', error) : error
+  } finally {
+    await disk.release()
+  }
+}
 
 /** The randomness and the time from which a new lineage begins. */
 function founding(): ReformOptions {
@@ -168,15 +177,25 @@ function founding(): ReformOptions {
 async function lockExisting(dir: string): Promise<Disk> {
   dir = readPath('dir', dir)
   await (await openExisting(dir)).release()
-  return openDirectory(dir)
+  return naming({ path: dir }, '', () => openDirectory(dir))
 }
 
 async function openExisting(dir: string): Promise<Disk> {
   dir = readPath('dir', dir)
-  const disk = await readDirectory(dir).catch(() => undefined)
-  const names = (await disk?.list())?.map(({ name }) => name) ?? []
-  if (disk !== undefined && names.some(isLogFile)) return disk
-  await disk?.release()
+  const disk = await readDirectory(dir).catch(error => {
+    if (!isGone(error)) throw logError({ path: dir }, '', error)
+  })
+  if (disk !== undefined) {
+    try {
+      const names = (await naming(disk, '', () => disk.list())).map(({ name }) => name)
+      if (names.some(isLogFile)) return disk
+      if (names.includes(GUARD)) throw loneGuard(disk)
+    } catch (error) {
+      await disk.release()
+      throw error
+    }
+    await disk.release()
+  }
   throw optionError(`${dir} is not a directory with a message log.`)
 }
 

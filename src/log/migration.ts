@@ -1,3 +1,4 @@
+import { TuttiError } from '../base/errors.js'
 import type { Disk } from './disk.js'
 import type { Segment } from './scan.js'
 import { DIRECTORY_VERSION, fileName, GUARD, GUARD_DRAFT, hasFormerName } from './segment.js'
@@ -5,8 +6,8 @@ import { createFile, type LogIdentity } from './segment-files.js'
 
 /**
  * Releases up to 0.10 would take a directory without `*.log` for an empty one. The guard looks like a segment of a
- * later format to them, so they refuse the directory. It must be on disk before the first `*.seg`, and is never torn,
- * because they would take that for damage.
+ * later format to them, so they refuse the directory. It must be on disk before a `*.seg` has records, and is never
+ * torn, because they would take that for damage. A segment must exist first: see `loneGuard`.
  */
 export async function writeGuard(disk: Disk, identity: LogIdentity): Promise<void> {
   const file = await createFile(disk, GUARD_DRAFT, 'segment', 0, { ...identity, version: DIRECTORY_VERSION })
@@ -14,6 +15,16 @@ export async function writeGuard(disk: Disk, identity: LogIdentity): Promise<voi
   await disk.rename(GUARD_DRAFT, GUARD)
   await disk.sync()
 }
+
+/** A guard without a segment is what a job for `*.log` files makes of a log when it copies it. */
+export const loneGuard = ({ path }: Pick<Disk, 'path'>): TuttiError =>
+  new TuttiError(
+    'ERR_TUTTI_LOG_CORRUPT',
+    `${path} has the file ${GUARD}, which holds no data, but none of the log's *.seg files. ` +
+      'If the directory is a copy, copy all files of the original. ' +
+      `To begin with an empty log, delete ${GUARD}. That loses nothing if tutti 0.11 has left the file, ` +
+      'after `tutti log --adopt` or a crash during its first start.',
+  )
 
 /**
  * Gives the segments of an earlier release their new names. The guard must be on disk. A crash can leave both kinds of

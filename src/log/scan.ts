@@ -88,11 +88,13 @@ export async function scanLog(
     throw optionError(`${disk.path} has the log of the group "${header.group}", not "${group}".`)
   }
   refuseTwoLogs(disk, files, headers)
-  const hasGuard = entries.some(({ name }) => name === GUARD) && (await isGuardIntact(disk))
+  const hasGuardFile = entries.some(({ name }) => name === GUARD)
+  const hasGuard = hasGuardFile && (await isGuardIntact(disk))
   const isMigrated = hasGuard || files.length === 0 || files.some(({ name }) => !hasFormerName(name))
   const segments: Segment[] = []
   let next = files[0]?.first ?? 1
   let fault = missingBegin(files, checkpoints, isMigrated)
+  if (hasGuardFile && files.length === 0) fault ??= { file: GUARD, offset: 0, bytes: 0, isTorn: false }
   if (header !== undefined) await index?.begin(next, header.salt)
   for (const [i, { name, first, bytes }] of files.entries()) {
     if (fault !== undefined) break

@@ -1,12 +1,15 @@
 import type { Disk } from './disk.js'
 import { rotatedFiles } from './rotated-files.js'
 import { numbered } from './scan.js'
+import { GUARD } from './segment.js'
 
 /** Moves the files of a log to a new folder in its directory, and returns the path of the folder. */
 export async function setAside(disk: Disk, folder: string): Promise<string> {
   const entries = await disk.list()
   // In this sequence a crash leaves a whole log or a damaged one, but none that has forgotten its last votes.
+  // The guard goes first, because it would count as damage if it stayed alone.
   for (const { name } of [
+    ...entries.filter(({ name }) => name === GUARD),
     ...numbered(entries, 'segment'),
     ...numbered(entries, 'checkpoint'),
     ...rotatedFiles(entries),

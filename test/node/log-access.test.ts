@@ -3,10 +3,11 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import fs from 'node:fs'
 import { Readable } from 'node:stream'
 import { join } from 'tutti'
-import { openFileLog, restoreLog, salvageLog, setLogAside } from 'tutti/log'
+import { inspectLog, openFileLog, restoreLog, salvageLog, setLogAside } from 'tutti/log'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { setAside } from '../../src/log/set-aside.js'
 import { toolWriter } from '../../src/log/tool-writer.js'
+import { createLogDirectory } from '../../src/node/files/backup-files.js'
 import { POOL_CALLS } from '../../src/node/files/file-calls.js'
 import { openDirectory } from '../../src/node/files/file-disk.js'
 import { loopback, temporaryDirectory } from '../compat/loopback.js'
@@ -50,9 +51,17 @@ async function fill(dir: string): Promise<void> {
 }
 
 describe.runIf(isPosix)('modes', () => {
-  test('a new directory and its new parents are private', async () => {
+  test('a new directory is private, and its new parents follow the umask', async () => {
     await fill(`${root}/data/a`)
-    expect([modeOf(`${root}/data`), modeOf(`${root}/data/a`)]).toEqual(['700', '700'])
+    expect([modeOf(`${root}/data`), modeOf(`${root}/data/a`)]).toEqual(['755', '700'])
+  })
+
+  test('so do the parents of a restored or salvaged log', async () => {
+    execFileSync('tar', ['-xzf', `${ROOT}test/compat/format-8.tar.gz`, '-C', root])
+    await restoreLog(`${root}/backup`, `${root}/restored/a`)
+    await salvageLog(`${root}/a`, `${root}/salvaged/a`)
+    const paths = ['restored', 'restored/a', 'salvaged', 'salvaged/a']
+    expect(paths.map(path => modeOf(`${root}/${path}`))).toEqual(['755', '700', '755', '700'])
   })
 
   describe.each([
@@ -97,6 +106,61 @@ describe.runIf(isPosix)('modes', () => {
   })
 })
 
+test('a copy with only the guard is refused by commands too, even after a restore has failed there', async () => {
+  await fill(root)
+  for (const name of fs.readdirSync(root)) if (!name.endsWith('.log')) fs.rmSync(`${root}/${name}`)
+  await expect(createLogDirectory(root, () => Promise.reject(new Error('no room')))).rejects.toThrow('no room')
+  await expect(inspectLog(root)).rejects.toMatchObject({ code: 'ERR_TUTTI_LOG_CORRUPT' })
+})
+
+describe.runIf(isRoot)('a process with a new user id', () => {
+  /** Runs calls of `tutti/log` as that user. Returns the message of the error of each one, if any. */
+  function errorsOf(uid: number, ...calls: string[]): string[] {
+    const program = `
+      const log = await import('${ROOT}build/src/log-directory.js')
+      const [dir, open] = ['${root}/a', dir => log.openFileLog({ dir, group: 'shop' }).then(each => each.close())]
+      process.umask(0o007)
+      process.setgid(2000)
+      process.setuid(${uid})
+      for (const call of [${calls.map(call => `() => ${call}`)}])
+        console.log(await call().then(() => '', error => error.code + ' ' + error.message))`
+    const { stdout } = spawnSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })
+    return stdout.split('\n').slice(0, -1)
+  }
+
+  const denial = (path: string, mode: number) =>
+    expect.stringMatching(
+      `^ERR_TUTTI_LOG .*EACCES.* ${root}/${path} belongs to user 1001 and group 2000, and has the mode ${mode}. ` +
+        `This process runs as user 1002 .*chown -R 1002 ${root}/a\``,
+    )
+
+  async function prepare(mode: number): Promise<void> {
+    fs.chmodSync(root, 0o755)
+    fs.chownSync(directory('a', mode), 1001, 2000)
+    await fill(`${root}/a`)
+  }
+
+  test.each([
+    ['directory', 0o700, 'a', 700],
+    ['segments', 0o775, 'a/0000000000000001.seg', 600],
+  ])('is told the owner and the mode of the %s, and a remedy that works', async (_, mode, path, shown) => {
+    await prepare(mode)
+    const errors = errorsOf(1002, 'open(dir)', 'log.inspectLog(dir)', 'log.reformLog(dir)')
+    expect(errors).toEqual(Array(3).fill(denial(path, shown)))
+    execFileSync('sh', ['-c', /`(chmod .*?)`/.exec(errors[0])![1]])
+    expect([1002, 1003].flatMap(uid => errorsOf(uid, 'open(dir)'))).toEqual(['', ''])
+  })
+
+  test('is told why it cannot take the lock, or create a directory', async () => {
+    await prepare(0o750)
+    expect(errorsOf(1002, 'open(dir)', 'log.setLogAside(dir)', `open('${root}/b/c')`)).toEqual([
+      denial('a', 750),
+      denial('a', 750),
+      expect.stringMatching(`${root} belongs to user 0 .* mode 755.*choose another one`),
+    ])
+  })
+})
+
 describe.runIf(isPosix)('syncs', () => {
   /** The renames, and the paths of the directories that are synced. */
   function watchCalls(): string[] {
@@ -122,7 +186,7 @@ describe.runIf(isPosix)('syncs', () => {
     const events = watchCalls()
     const disk = await openDirectory(root)
     const aside = await setAside(disk, 'aside').finally(() => disk.release())
-    expect(events).toEqual([root, 'rename', aside, root, 'rename', aside, root])
+    expect(events).toEqual([root, ...Array(3).fill(['rename', aside, root]).flat()])
   })
 })
 

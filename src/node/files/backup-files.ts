@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { createReadStream, readdirSync, rmSync } from 'node:fs'
+import { createReadStream, existsSync, readdirSync, rmSync } from 'node:fs'
 import { chmod, lstat, mkdir, open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { optionError, TuttiError } from '../../base/errors.js'
@@ -88,8 +88,10 @@ const unwritable = (path: string, cause: unknown): TuttiError =>
 export async function createLogDirectory<T>(dir: string, fill: (draft: string) => Promise<T>): Promise<T> {
   const disk = await naming({ path: dir }, '', () => openDirectory(dir))
   const draft = join(disk.path, DRAFT)
+  // A guard that is there already shows that data is missing, which a failure here does not change.
+  const guard = existsSync(join(disk.path, GUARD)) ? [] : [GUARD]
   const removeAll = (): void => {
-    for (const name of [...readdirSync(disk.path).filter(isLogFile).sort(), GUARD, DRAFT])
+    for (const name of [...readdirSync(disk.path).filter(isLogFile).sort(), ...guard, DRAFT])
       removeNow(join(disk.path, name))
   }
   try {

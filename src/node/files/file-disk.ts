@@ -4,6 +4,7 @@ import { dirname, join, resolve } from 'node:path'
 import { TuttiError } from '../../base/errors.js'
 import { type Disk, type DiskEntry, type DiskFile, isGone, logError } from '../../log/disk.js'
 import { isLogFile } from '../../log/segment.js'
+import { explainDenial, explainingCalls } from './denied-access.js'
 import { type FileAccess, PRIVATE_DIRECTORY } from './file-access.js'
 import { type FileCalls, POOL_CALLS } from './file-calls.js'
 import { FileThread } from './file-thread.js'
@@ -18,17 +19,18 @@ import { OpenFile } from './open-file.js'
 export async function openDirectory(dir: string, wantsThread = false): Promise<FileDisk> {
   const calls = (wantsThread && (await FileThread.start())) || POOL_CALLS
   let directory: OpenDirectory | undefined
+  let path = resolve(dir)
   try {
-    await createDirectory(calls, resolve(dir), PRIVATE_DIRECTORY)
+    await createDirectory(calls, path, PRIVATE_DIRECTORY)
     // The process may change its working directory, and a deploy may switch a link on the way to the log.
-    const path = await realpath(dir)
+    path = await realpath(dir)
     directory = await LockedDirectory.open(path, calls)
     if (wantsThread && calls === POOL_CALLS && 'permission' in process) await checkMaySync(path, directory)
     return new FileDisk(path, directory, calls)
   } catch (error) {
     await directory?.close()
     await calls.end()
-    throw error
+    return explainDenial(path, error)
   }
 }
 
@@ -43,12 +45,13 @@ async function checkMaySync(path: string, directory: OpenDirectory): Promise<voi
 
 /** Opens a directory to read the log in it, which another process may be writing. */
 export async function readDirectory(dir: string): Promise<FileDisk> {
-  const path = await realpath(dir)
-  return new FileDisk(path, await openForReading(path, POOL_CALLS), POOL_CALLS)
+  const path = await realpath(dir).catch(error => explainDenial(dir, error))
+  return new FileDisk(path, await openForReading(path, explainingCalls(POOL_CALLS, path)), POOL_CALLS)
 }
 
 class FileDisk implements Disk {
   readonly path: string
+  readonly isSerial: boolean
   readonly #directory: OpenDirectory
   readonly #calls: FileCalls
   #isReleased = false
@@ -56,11 +59,8 @@ class FileDisk implements Disk {
   constructor(path: string, directory: OpenDirectory, calls: FileCalls) {
     this.path = path
     this.#directory = directory
-    this.#calls = calls
-  }
-
-  get isSerial(): boolean {
-    return this.#calls instanceof FileThread
+    this.#calls = explainingCalls(calls, path)
+    this.isSerial = calls instanceof FileThread
   }
 
   get access(): FileAccess {
@@ -107,7 +107,10 @@ class FileDisk implements Disk {
   }
 
   async read(name: string, at: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
-    if (into !== undefined) return readInto(join(this.path, name), at, into.subarray(0, length))
+    if (into !== undefined)
+      return readInto(join(this.path, name), at, into.subarray(0, length)).catch(error =>
+        explainDenial(this.path, error),
+      )
     const fd = await this.#calls.call('open', join(this.path, name), constants.O_RDONLY)
     try {
       const parts: Buffer[] = []
