@@ -1,6 +1,5 @@
-import { hash } from 'node:crypto'
 import { messageOf, TuttiError } from '../base/errors.js'
-import type { HostPort, Resident } from '../base/ports.js'
+import type { HostEntry, HostPort, Resident } from '../base/ports.js'
 import { listed } from '../base/prose.js'
 import type { ViewEvent } from '../base/types.js'
 import type { EngineEvent } from '../protocol/contract/events.js'
@@ -8,15 +7,22 @@ import type { Keyring } from '../protocol/seal/keyring.js'
 import { textOf } from '../wire/endpoints.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import type { MemberContext } from './context.js'
+import { hostEntryOf } from './host-entry.js'
 import type { MemberPart } from './member-parts.js'
 import type { OneHost } from './one-host.js'
 import type { CheckedOptions } from './options.js'
 
 const POLL_MS = 200
-const KEY_DIGITS = 24
 
 /** Whether a member has strict state from its start, and so must not finish its `join` while it awaits neighbours. */
 export const holdsData = ({ state, log }: CheckedOptions): boolean => state !== undefined || log !== undefined
+
+export interface NeighbourListener {
+  /** Called in a later turn, when a wait has ended. */
+  onCurrent(): void
+  /** The register cannot be used, so this member must not go on. */
+  onError(error: TuttiError): void
+}
 
 /**
  * The other processes on this host that hold strict state of a group without a size. A stopped process answers nothing,
@@ -30,7 +36,7 @@ export class Neighbours implements MemberPart {
   readonly #context: MemberContext
   readonly #oneHost: OneHost
   readonly #host: HostPort | undefined
-  readonly #onCurrent: () => void
+  readonly #listener: NeighbourListener
   #keyring: Keyring | undefined
   #view: AgreedView | undefined
   /**
@@ -40,13 +46,14 @@ export class Neighbours implements MemberPart {
    */
   #standing: 'unregistered' | 'doubtful' | 'current' = 'unregistered'
   #absent: readonly Resident[] = []
+  /** The search that is under way, with its result once that has come. */
+  #search: { residents?: readonly Resident[] } | undefined
 
-  /** @param onCurrent  called in a later turn, when a wait has ended */
-  constructor(context: MemberContext, oneHost: OneHost, host: HostPort | undefined, onCurrent: () => void) {
+  constructor(context: MemberContext, oneHost: OneHost, host: HostPort | undefined, listener: NeighbourListener) {
     this.#context = context
     this.#oneHost = oneHost
     this.#host = host
-    this.#onCurrent = onCurrent
+    this.#listener = listener
     this.#keyring = context.options.keyring
   }
 
@@ -58,9 +65,9 @@ export class Neighbours implements MemberPart {
   /** Why this member waits for its neighbours. Undefined if it does not. */
   get remedy(): string | undefined {
     if (!this.areAwaited || this.#absent.length === 0) return undefined
-    const processes = this.#absent.map(({ pid, endpoint }) => `${pid} (UDP port ${endpoint.port})`)
+    const processes = [...new Set(this.#absent.map(({ description }) => description))]
     return (
-      `on this host, the process ${listed(processes)} has data of this group, and has not joined. It may be stopped, ` +
+      `on this host, ${listed(processes)} has data of this group, and has not joined. It may be stopped, ` +
       'as at a breakpoint. Let it run again, or end it to give up its data'
     )
   }
@@ -94,12 +101,14 @@ export class Neighbours implements MemberPart {
     if (!isStale) return
     if (this.#standing === 'current') this.#standing = 'doubtful'
     this.#absent = []
+    this.#search = undefined
   }
 
   /** This member's group has a neighbour that has already waited, or an operator has ended the wait. */
   onVouched(): void {
     if (!this.areAwaited) return
     this.#standing = 'current'
+    this.#search = undefined
     this.#end()
   }
 
@@ -110,21 +119,27 @@ export class Neighbours implements MemberPart {
 
   close(): void {
     this.#standing = 'unregistered'
-    this.#host?.register([], this.#context.engine.self.endpoint, this.#onError)
+    this.#host?.leave()
   }
 
-  /** Returns whether a doubt has ended. */
+  /** Judges the result of a search, or begins one. Returns whether a doubt has ended. */
   #look(): boolean {
     const { driver, engine, latestView, waits } = this.#context
-    if (!this.areAwaited || latestView === null || latestView.tag !== this.#view?.tag) return false
+    if (!this.areAwaited) return false
+    const residents = this.#oneHost.isUnsized && this.#host !== undefined ? this.#search?.residents : []
+    // A result is judged at once or never, because the register may have changed by the next view.
+    if (residents !== undefined) this.#search = undefined
+    if (latestView === null || latestView.tag !== this.#view?.tag) return false
+    if (residents === undefined) {
+      this.#beginSearch()
+      return false
+    }
     const members = [engine.self, ...latestView.members.filter(member => this.#oneHost.isLocal(member))]
     // Behind an address translator, the view has another address than the register.
     const present = new Set(
       members.flatMap(({ endpoint }) => [endpoint, { ...engine.self.endpoint, port: endpoint.port }]).map(textOf),
     )
-    const residents = this.#oneHost.isUnsized ? (this.#host?.residents(this.#keys()) ?? []) : []
-    const byEndpoint = new Map(residents.map(each => [textOf(each.endpoint), each]))
-    this.#absent = [...byEndpoint].flatMap(([text, resident]) => (present.has(text) ? [] : resident))
+    this.#absent = residents.filter(({ endpoint }) => endpoint === undefined || !present.has(textOf(endpoint)))
     if (this.#absent.length === 0) this.#standing = 'current'
     else {
       driver.schedule(POLL_MS, this.#poll)
@@ -133,37 +148,41 @@ export class Neighbours implements MemberPart {
     return !this.areAwaited
   }
 
+  #beginSearch(): void {
+    if (this.#search !== undefined) return
+    const search: { residents?: readonly Resident[] } = {}
+    this.#search = search
+    const onFound = (residents: readonly Resident[]): void => {
+      if (this.#search !== search || !this.areAwaited) return
+      search.residents = residents
+      this.#context.driver.after(0, this.#poll)
+    }
+    this.#host!.search(this.#entry(), onFound, this.#onError)
+  }
+
   readonly #poll = (): void => {
-    if (this.#look()) this.#onCurrent()
+    if (this.#look()) this.#listener.onCurrent()
   }
 
   #end(): void {
-    this.#context.driver.schedule(0, this.#onCurrent)
+    this.#context.driver.schedule(0, this.#listener.onCurrent)
   }
 
   /** The address and the port change when this member moves. */
   #updateEntry(): void {
-    if (this.#standing !== 'unregistered')
-      this.#host?.register(this.#keys(), this.#context.engine.self.endpoint, this.#onError)
+    if (this.#standing !== 'unregistered') this.#host?.enter(this.#entry(), this.#onError)
   }
 
-  /** Processes that can form one group have a key in common. */
-  #keys(): string[] {
-    const { options, engine, driver } = this.#context
-    const { group, address, peers } = options
-    // A stopped process does not follow a change of the host's address, but its options would lead it to the new one.
-    const places = [engine.self.endpoint.address, [options.interface, peers]]
-    const localPeers = (driver.peerContacts ?? []).filter(peer => this.#oneHost.isLocal(peer))
-    const ports = [...new Set([options.port, ...localPeers.map(({ endpoint }) => endpoint.port)])]
-    const secrets = this.#keyring?.secrets.map(({ hostKey }) => hostKey) ?? []
-    if (this.#keyring === undefined || this.#keyring.plaintext !== undefined) secrets.push('')
-    return places
-      .flatMap(place => ports.flatMap(port => secrets.map(secret => [place, port, secret])))
-      .map(key => hash('sha256', JSON.stringify([group, address, peers !== undefined, key])).slice(0, KEY_DIGITS))
+  #entry(): HostEntry {
+    return hostEntryOf(this.#context, this.#keyring, endpoint => this.#oneHost.isLocal({ endpoint }))
   }
 
   readonly #onError = (cause: Error): void => {
-    const problem = `this member could not register with its host, so a new process would not wait for it: ${messageOf(cause)}`
-    this.#context.reporter.alert(new TuttiError('ERR_TUTTI_NETWORK', problem, { cause }))
+    if (this.#standing === 'unregistered' || !this.#oneHost.isUnsized) return
+    const problem =
+      `this member cannot use the local sockets through which the processes on a host find each other's data (${messageOf(cause)}). ` +
+      'Beside a stopped process, a write could be lost. Choose the processes that vote, and pass their number as ' +
+      '`servers` (--servers). To accept that risk instead, pass quorumMin: 1 (--quorum-min 1)'
+    this.#listener.onError(new TuttiError('ERR_TUTTI_NETWORK', problem, { cause }))
   }
 }

@@ -8,7 +8,8 @@ import { ReplicatedMap } from 'tutti/map'
 import { runOnce } from 'tutti/run-once'
 import { shards } from 'tutti/shards'
 import { transactions } from 'tutti/transactions'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { SimRegister } from '../../src/sim/sim-register.js'
 import { World } from '../setup/world.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 
@@ -197,6 +198,22 @@ describe('on one host', () => {
 
   const stock = async (world: World) => world.until((await mapAt(world, 'b')).set('pears', 7))
   const NAMES_B = { reason: 'state', remedy: expect.stringContaining('the process 2 (UDP port') }
+
+  test('a member that cannot use the register opens no map, and names the remedies', async () => {
+    const host = {
+      enter: () => {},
+      search: (_, __, onError) => queueMicrotask(() => onError(new Error('EPERM'))),
+      leave() {},
+    }
+    const portFor = vi.spyOn(SimRegister.prototype, 'portFor').mockReturnValue(host)
+    onTestFinished(() => portFor.mockRestore())
+    const world = defaults()
+    await world.add('a')
+    world.groups.a.on('error', () => {})
+    await expect(world.until(ReplicatedMap.open(world.groups.a, 'stock'))).rejects.toThrow(
+      /EPERM.*`servers`.*quorumMin/,
+    )
+  })
 
   test('a new group opens no map beside a stopped process, but its messages flow', async () => {
     const world = await stopped(stock)

@@ -1,26 +1,19 @@
 import { spawn } from 'node:child_process'
 import { on } from 'node:events'
+import { realpathSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { whyNoNamespaces } from '../../bench/harness/namespaces/availability.js'
 import { Lan } from '../../bench/harness/namespaces/lan.js'
-import { NodeHost } from '../../src/node/process/node-host.js'
 import { freeRange } from '../ports.js'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 
-test('the register lists a member under each of its keys, until it takes others', () => {
-  const [host, endpoint] = [new NodeHost(), { address: 'fe80::1%eth0.1', port: freeRange() }]
-  const [a, b] = ['a', 'b'].map(digit => `${digit}${process.pid}`)
-  const register = (...keys: string[]) => host.register(keys, endpoint, error => expect.unreachable(error.message))
-  const listed = () => [a, b].map(key => new NodeHost().residents([key]))
-  register(a, b)
-  expect(listed()).toEqual(Array(2).fill([{ endpoint, pid: process.pid }]))
-  register(b)
-  expect(listed()).toEqual([[], [{ endpoint, pid: process.pid }]])
-  register()
-  expect(listed()).toEqual([[], []])
-})
+/** Hides the list of local sockets, as `ProcSubset=pid` of systemd does too. */
+const CONFINED = [
+  'env',
+  `NODE_OPTIONS=--permission --allow-net --allow-fs-read=${root} --allow-fs-read=${realpathSync(`${root}/node_modules`)}`,
+]
 
 /** Starts a process that writes its name into a map. `next` gives its reports of waits, and then the keys. */
 function start(name: string, options: object, launcher: readonly string[] = []) {
@@ -48,7 +41,7 @@ async function stopped(a: Started): Promise<Started> {
 
 /** Returns the keys that b has once a has got the signal. */
 async function afterWaiting(b: Started, a: Started, signal: NodeJS.Signals): Promise<string> {
-  expect(await b.next()).toContain(`the process ${a.child.pid} (UDP port`)
+  expect(await b.next()).toMatch(/the process with (UDP port|the local socket) .* has data of this group/)
   a.child.kill(signal)
   let report = await b.next()
   while (report.includes(' ')) report = await b.next()
@@ -70,6 +63,29 @@ describe.skipIf(process.platform === 'win32')('a new process beside a stopped on
     const peers = ports.map(port => `127.0.0.1:${port}`)
     const a = await stopped(start('a', { peers, port: ports[0] }))
     expect(await afterWaiting(start('b', { peers, port: ports[1] }), a, 'SIGCONT')).toBe('a,b')
+  })
+
+  test('waits under the permission model', async () => {
+    const options = { interface: '127.0.0.1', port: freeRange() }
+    const a = await stopped(start('a', options, CONFINED))
+    expect(await afterWaiting(start('b', options, CONFINED), a, 'SIGCONT')).toBe('a,b')
+  })
+
+  test.each(['lists', 'is listed by'])('waits for one that it %s, although neither lists itself', async relation => {
+    const [first, second, unused] = [freeRange(), freeRange(), freeRange()]
+    const both = [
+      { port: first, peers: `127.0.0.1:${unused}` },
+      { port: second, peers: `127.0.0.1:${first}` },
+    ]
+    if (relation !== 'lists') both.reverse()
+    const a = await stopped(start('a', both[0]))
+    expect(await afterWaiting(start('b', both[1]), a, 'SIGKILL')).toBe('b')
+  })
+
+  test('does not wait for a deployment with the same `port`, but other `peers`', async () => {
+    const port = freeRange()
+    await stopped(start('a', { port, peers: `127.0.0.1:${freeRange()}` }))
+    expect(await start('b', { port, peers: `127.0.0.1:${freeRange()}` }).next()).toBe('b')
   })
 
   test.each([{ peers: '127.0.0.1' }, { interface: '127.0.0.1' }])(

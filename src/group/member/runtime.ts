@@ -266,6 +266,7 @@ export class MemberRuntime implements Messaging {
         sends.onView()
         sends.pump()
       },
+      onRegisterError: error => this.leaving.close(error),
       onLogError: error => this.leaving.close(error),
     }
   }
