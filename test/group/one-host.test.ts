@@ -209,10 +209,9 @@ describe('on one host', () => {
     onTestFinished(() => portFor.mockRestore())
     const world = defaults()
     await world.add('a')
-    world.groups.a.on('error', () => {})
-    await expect(world.until(ReplicatedMap.open(world.groups.a, 'stock'))).rejects.toThrow(
-      /EPERM.*`servers`.*quorumMin/,
-    )
+    allowWarnings('ERR_TUTTI_NETWORK')
+    const cause = { code: 'ERR_TUTTI_NETWORK', message: expect.stringMatching(/EPERM.*`servers`.*quorumMin/) }
+    await expect(world.until(ReplicatedMap.open(world.groups.a, 'stock'))).rejects.toMatchObject({ cause })
   })
 
   test('a new group opens no map beside a stopped process, but its messages flow', async () => {

@@ -24,12 +24,31 @@ export class Announcers {
   readonly #announcers = new Map<string, Announcer>()
   /** The announced prefixes with which this member has made a request. */
   readonly #used = new Set<number>()
+  #areArriving = false
 
   /** @param onChanged  `collect` must be called again for each topic */
   constructor(context: MemberContext, tell: SendNotice, onChanged: () => void) {
     this.#context = context
     this.#tell = tell
     this.#onChanged = onChanged
+  }
+
+  /** Whether this member is so new to the group that it may not have heard of all responders. */
+  get areArriving(): boolean {
+    return this.#areArriving
+  }
+
+  /** This member has entered a group with other members, which now announce their responders. */
+  onEntered(): void {
+    const { driver } = this.#context
+    this.#areArriving = true
+    driver.cancel(this.#onArrived)
+    driver.after(COLLECT_MS, this.#onArrived)
+  }
+
+  readonly #onArrived = (): void => {
+    this.#areArriving = false
+    this.#onChanged()
   }
 
   /** Watches the members that may respond to that topic. Returns false while requests should wait for their lists. */

@@ -114,6 +114,15 @@ export class ResponderDirectory {
     return `${clause(names, 'had a responder, but has', 'had responders, but have')} dropped out of the group`
   }
 
+  /** See `Announcers.areArriving`. */
+  get mayBeIncomplete(): boolean {
+    return this.#announcers.areArriving
+  }
+
+  onEntered(): void {
+    this.#announcers.onEntered()
+  }
+
   onAnnounced(incarnation: string, prefixes: readonly number[]): void {
     this.#announcers.onAnnounced(incarnation, prefixes)
   }

@@ -45,6 +45,7 @@ export class Responders implements Service {
   onView({ view, change }: ViewEvent): void {
     const present = new Set(view.members.map(({ incarnation }) => incarnation))
     this.directory.keep(incarnation => present.has(incarnation))
+    if (change.stayed.length === 0 && view.members.length > 1) this.directory.onEntered()
     this.#own.forgetFormerMembers()
     if (change.stayed.length < view.members.length) this.#own.announceAgain()
   }

@@ -92,6 +92,17 @@ describe('the load', () => {
     expect(sim.nowMs - startMs).toBeLessThan(20)
   })
 
+  test('of a member that has just joined also reaches a worker whose announcement is late', async () => {
+    const { buses } = await busesOf('abc')
+    const work = (name: string) => () => sim.sleep(200).then(() => name)
+    for (const [i, bus] of buses.slice(0, 2).entries()) bus.respond('x', work('abc'[i]), { runningMax: 1 })
+    const client = new TopicBus(await sim.member('client', { voter: false }))
+    const replies = times(30, () => client.request('x'))
+    await sim.run(20)
+    buses[2].respond('x', work('c'), { runningMax: 1 })
+    expect(tally(await all(replies))).toEqual({ a: 10, b: 10, c: 10 })
+  })
+
   test('avoids a responder whose handler hangs, even after the timeout', async () => {
     const [a, b, c] = (await busesOf('abc')).buses
     b.respond('x', NEVER)

@@ -109,12 +109,13 @@ class PendingRequest extends OutgoingRequest implements Timer {
   }
 
   findRoute(): RequestRoute {
-    const { topic, timeoutMs } = this.#call
-    return this.requester.directory.routeOf(this.requester.channel.name, topic, timeoutMs < 2 * COLLECT_MS)
+    return this.requester.directory.routeOf(this.requester.channel.name, this.#call.topic, isInHurry(this.#call))
   }
 
+  /** A request cannot be taken back, so a burst must not fill the queues of the responders that are heard of first. */
   get openMax(): number {
-    return this.requester.openMax
+    const { directory, openMax } = this.requester
+    return directory.mayBeIncomplete && !isInHurry(this.#call) ? 1 : openMax
   }
 
   get hasTimeout(): boolean {
@@ -182,7 +183,8 @@ class PendingRequest extends OutgoingRequest implements Timer {
     const sentences = [`${this.#describe()} ${within} (timeoutMs)`]
     if (this.target === undefined) sentences.push('No handler has run')
     if (this.#isCutOff) sentences.push(`Meanwhile, ${NO_QUORUM}`)
-    else if (this.target === undefined) sentences.push(`Add responders, or ${RAISE_LIMIT}, which is ${this.openMax}`)
+    else if (this.target === undefined)
+      sentences.push(`Add responders, or ${RAISE_LIMIT}, which is ${this.requester.openMax}`)
     return new TuttiError('ERR_TUTTI_TIMEOUT', sentences.join('. '))
   }
 
@@ -257,3 +259,6 @@ export function requestAfterJoin(call: RequestCall, joined: Promise<void>, open:
     void joined.then(() => endWait(() => request(open())))
   })
 }
+
+/** Whether a request cannot wait until the responders have been collected. */
+const isInHurry = ({ timeoutMs }: RequestCall): boolean => timeoutMs < 2 * COLLECT_MS
