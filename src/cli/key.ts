@@ -48,8 +48,8 @@ function printSecret(): void {
 }
 
 /**
- * The shell creates the file of a redirection, and usually lets all users read it. A file that is closed to them stays as
- * it is, because a service may read it through its group.
+ * The shell creates the file of a redirection, and usually lets all users read it. A file that is closed to them stays
+ * as it is, because a service may read it through its group.
  */
 function makePrivate(fd: number): void {
   const stats = fstatSync(fd)

@@ -9,9 +9,9 @@ const KEY_DIGITS = 24
 /**
  * The keys of a member in the register of its host. Two processes that can form one group seek a key of each other.
  *
- * With `peers`, they can if both list a port of this host, or if one lists the `port` of the other. It is not enough that
- * both have the same `port`, as the workers of two deployments do. A member that lists no port of this host counts as
- * listing its own.
+ * With `peers`, they can if both list a port of this host, or if one lists the `port` of the other. It is not enough
+ * that both have the same `port`, as the workers of two deployments do. A member that lists no port of this host counts
+ * as listing its own.
  *
  * @param isLocal  whether an endpoint is on this host
  */

@@ -1,9 +1,9 @@
 // A guard without a segment is damage, so no crash may leave one.
 import { describe, expect, test } from 'vitest'
+import { logFilesOf, replaceFile } from '../../campaigns/damage.js'
 import { fileName, GUARD } from '../../src/log/segment.js'
 import { setAside } from '../../src/log/set-aside.js'
 import { toolWriter } from '../../src/log/tool-writer.js'
-import { logFilesOf, replaceFile } from '../../src/sim/damage.js'
 import { FORMS } from '../contract/forms.js'
 import { Site } from '../contract/site.js'
 import { allowWarnings } from '../warnings/warnings.js'

@@ -1,5 +1,5 @@
-// Release 0.11 puts the process and its endpoint into the name of a socket, and finds such names by listing them. During
-// a rolling upgrade, a member also has these names and looks for them. This file goes when that release is unsupported.
+// Release 0.11 puts the process and its endpoint into the name of a socket, and finds such names by listing them. For a
+// rolling upgrade, a member also has these names and looks for them. This file goes when that release is unsupported.
 import { readdirSync, readFileSync } from 'node:fs'
 import { attempt } from '../../base/errors.js'
 import type { Endpoint } from '../../base/types.js'

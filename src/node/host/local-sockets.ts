@@ -22,16 +22,16 @@ export const socketPrefix = (): string =>
   process.platform === 'linux' ? ABSTRACT : process.platform === 'win32' ? PIPES : FILES
 
 /** Holds a name, and tells each caller one line. A connection stays open for as long as that line is true. */
-export class Listener {
+export class NamedSocket {
   readonly #server: Server
   readonly #connections = new Set<Socket>()
   #line: string
 
   /** Resolves to undefined if another socket has the name. */
-  static async open(name: string, line: string): Promise<Listener | undefined> {
-    const listener = new Listener(line)
-    if (await listener.#listen(name)) return listener
-    return (await removeIfDead(name)) && (await listener.#listen(name)) ? listener : undefined
+  static async open(name: string, line: string): Promise<NamedSocket | undefined> {
+    const socket = new NamedSocket(line)
+    if (await socket.#listen(name)) return socket
+    return (await removeIfDead(name)) && (await socket.#listen(name)) ? socket : undefined
   }
 
   private constructor(line: string) {

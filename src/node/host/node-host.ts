@@ -3,7 +3,7 @@ import type { HostEntry, HostKey, HostPort, Resident } from '../../base/ports.js
 import type { Endpoint } from '../../base/types.js'
 import { portRange } from '../addresses/port-range.js'
 import { formerEntries, formerName } from './former-register.js'
-import { Inquiry, Listener, removeIfDead } from './local-sockets.js'
+import { Inquiry, NamedSocket, removeIfDead } from './local-sockets.js'
 
 /** Each spare number costs every search a connection. */
 export const SPARES = 112
@@ -22,12 +22,12 @@ interface Candidate extends Resident {
  * Registers a member as local sockets, which others find by connecting to each possible name. Nothing is listed,
  * because Node's permission model and hardened services hide the list.
  *
- * A name consists of a key and the member's UDP port. If that port is outside the key's range, or the name is taken, the
- * member claims one of the group's spare numbers, and uses it in place of the port.
+ * A name consists of a key and the member's UDP port. If that port is outside the key's range, or the name is taken,
+ * the member claims one of the group's spare numbers, and uses it in place of the port.
  */
 export class NodeHost implements HostPort {
   /** By name. */
-  readonly #listeners = new Map<string, Listener>()
+  readonly #sockets = new Map<string, NamedSocket>()
   /** By name. They stay open, because each further connection would stay in the queue of a stopped process. */
   readonly #inquiries = new Map<string, Inquiry>()
   #spare: string | undefined
@@ -43,8 +43,8 @@ export class NodeHost implements HostPort {
 
   leave(): void {
     const closeAll = (): void => {
-      for (const each of [...this.#listeners.values(), ...this.#inquiries.values()]) each.close()
-      this.#listeners.clear()
+      for (const each of [...this.#sockets.values(), ...this.#inquiries.values()]) each.close()
+      this.#sockets.clear()
       this.#inquiries.clear()
     }
     closeAll()
@@ -57,10 +57,10 @@ export class NodeHost implements HostPort {
     const line = `${process.pid} ${endpoint.port} ${endpoint.address}`
     const names = new Set<string>()
     const take = async (name: string): Promise<boolean> => {
-      const listener = this.#listeners.get(name) ?? (await Listener.open(name, line))
-      if (listener === undefined) return false
-      listener.tell(line)
-      this.#listeners.set(name, listener)
+      const socket = this.#sockets.get(name) ?? (await NamedSocket.open(name, line))
+      if (socket === undefined) return false
+      socket.tell(line)
+      this.#sockets.set(name, socket)
       names.add(name)
       return true
     }
@@ -81,8 +81,7 @@ export class NodeHost implements HostPort {
     for (const { key, port } of keys)
       if (!portRange(port).includes(endpoint.port) || !(await take(nameOf(key, endpoint.port)))) await takeSpare(key)
     for (const key of formerKeys) await take(formerName(key, endpoint))
-    for (const [name, listener] of this.#listeners)
-      if (!names.has(name) && this.#listeners.delete(name)) listener.close()
+    for (const [name, socket] of this.#sockets) if (!names.has(name) && this.#sockets.delete(name)) socket.close()
   }
 
   async #search({ group, sought, formerKeys }: HostEntry): Promise<Resident[]> {
@@ -99,7 +98,7 @@ export class NodeHost implements HostPort {
       .map(candidates => candidates.filter(({ name }) => this.#isSilent(name)))
       .find(silent => silent.length > 0)
     if (stillSilent !== undefined) return stillSilent
-    const former = formerEntries(formerKeys).filter(({ name }) => !this.#listeners.has(name))
+    const former = formerEntries(formerKeys).filter(({ name }) => !this.#sockets.has(name))
     const named = former.flatMap(({ name, isUpgraded, pid, endpoint }) =>
       isUpgraded ? [] : { name, ...residentOf(pid, endpoint) },
     )
@@ -117,7 +116,7 @@ export class NodeHost implements HostPort {
 
   /** Returns those whose name another member has, each with its answer. */
   async #ask<T extends { readonly name: string }>(all: readonly T[]): Promise<[T, string | undefined][]> {
-    const others = all.filter(({ name }) => !this.#listeners.has(name))
+    const others = all.filter(({ name }) => !this.#sockets.has(name))
     const inquiries = others.map(({ name }) => {
       if (this.#inquiries.get(name)?.isOver) this.#inquiries.delete(name)
       return this.#inquiries.getOrInsertComputed(name, () => new Inquiry(name))
