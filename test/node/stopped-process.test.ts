@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { whyNoNamespaces } from '../../bench/harness/namespaces/availability.js'
 import { Lan } from '../../bench/harness/namespaces/lan.js'
+import { buildRelease, hasRelease } from '../compat/release.js'
 import { freeRange } from '../ports.js'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
@@ -16,7 +17,7 @@ const CONFINED = [
 ]
 
 /** Starts a process that writes its name into a map. `next` gives its reports of waits, and then the keys. */
-function start(name: string, options: object, launcher: readonly string[] = []) {
+function start(name: string, options: object, launcher: readonly string[] = [], cwd = root) {
   const program = `
     import { join } from 'tutti'
     import { ReplicatedMap } from 'tutti/map'
@@ -25,7 +26,7 @@ function start(name: string, options: object, launcher: readonly string[] = []) 
     await map.set('${name}', 1)
     process.send([...map.keys()].join())`
   const [command, ...args] = [...launcher, process.execPath, '--input-type=module', '-e', program]
-  const child = spawn(command, args, { cwd: root, stdio: ['ignore', 'ignore', 'ignore', 'ipc'] })
+  const child = spawn(command, args, { cwd, stdio: ['ignore', 'ignore', 'ignore', 'ipc'] })
   const messages = on(child, 'message')
   onTestFinished(() => void child.kill('SIGKILL'))
   return { child, next: async (): Promise<string> => (await messages.next()).value[0] }
@@ -41,7 +42,7 @@ async function stopped(a: Started): Promise<Started> {
 
 /** Returns the keys that b has once a has got the signal. */
 async function afterWaiting(b: Started, a: Started, signal: NodeJS.Signals): Promise<string> {
-  expect(await b.next()).toMatch(/the process with (UDP port|the local socket) .* has data of this group/)
+  expect(await b.next()).toMatch(/the process .*(UDP port|local socket) .* has data of this group/)
   a.child.kill(signal)
   let report = await b.next()
   while (report.includes(' ')) report = await b.next()
@@ -69,6 +70,13 @@ describe.skipIf(process.platform === 'win32')('a new process beside a stopped on
     const options = { interface: '127.0.0.1', port: freeRange() }
     const a = await stopped(start('a', options, CONFINED))
     expect(await afterWaiting(start('b', options, CONFINED), a, 'SIGCONT')).toBe('a,b')
+  })
+
+  test.runIf(hasRelease()).each(['a', 'b'])('waits if %s has the previous release', { timeout: 60_000 }, async old => {
+    const options = { interface: '127.0.0.1', port: freeRange() }
+    const run = (name: string) => start(name, options, [], name === old ? buildRelease() : root)
+    const a = await stopped(run('a'))
+    expect(await afterWaiting(run('b'), a, 'SIGCONT')).toBe('a,b')
   })
 
   test.each(['lists', 'is listed by'])('waits for one that it %s, although neither lists itself', async relation => {
