@@ -109,7 +109,7 @@ describe('tutti log', () => {
 
     const { code, stdout } = await runTutti(['log', dirOf('b'), '--adopt', '--json'])
     expect(code).toBe(0)
-    expect(await readdir(JSON.parse(stdout).aside)).toEqual([expect.stringMatching(/\.seg$/)])
+    expect(await readdir(JSON.parse(stdout).aside)).toEqual([GUARD, expect.stringMatching(/\.seg$/)])
     const b = start('b')
     await b.until(() => textsOf(b).length > 0)
     expect(textsOf(b)).toEqual(['one'])
