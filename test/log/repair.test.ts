@@ -4,6 +4,7 @@ import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promi
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { GUARD } from '../../src/log/segment.js'
 import { killAll, ownGroup, PipeProcess, runTutti } from '../cli/pipe-process.js'
 
 let folder: string
