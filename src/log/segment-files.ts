@@ -231,7 +231,9 @@ export class SegmentFiles {
     // A lost segment without records begins again under its name.
     const isAgain = first === this.#current.segment.first
     if (isAgain) await removeIfPresent(this.#disk, name)
-    const file = await createFile(this.#disk, name, 'segment', first, this.identity).catch(error => {
+    const file = await createFile(this.#disk, name, 'segment', first, this.identity).catch(async error => {
+      // The next attempt may follow the migration. Beside the new name, this one would look like a second log.
+      if (isFullError(error) && hasFormerName(name)) await removeIfPresent(this.#disk, name)
       if (!isGone(error)) throw error
     })
     // The directory is gone. The open file keeps the member running, whose memory may hold the last copy of the data.

@@ -99,12 +99,16 @@ test('on a full disk, the migration follows the next deletion', async () => {
   const { host, log, progress, append } = await formerLog()
   await host.until(log.save(RECORDS, chunksOf('state')))
   await host.sim.run(100)
-  host.disk.bytesMax = [...host.disk.files.values()].reduce((sum, { length }) => sum + length, 0)
+  // The writer gives up the reserve, which must not make room for the guard.
+  const data = logFilesOf(host.disk).map(name => host.disk.files.get(name)!)
+  host.disk.bytesMax = data.reduce((sum, { length }) => sum + length, 0)
   append()
   await host.sim.run(100)
   expect([extensionsOf(host), progress.failure]).toEqual([['log', 'state'], undefined])
   log.release(RECORDS)
-  await host.sim.run(100)
+  await host.until(progress.when(() => progress.syncedTo === RECORDS + 1))
+  await host.until(log.close())
+  expect((await host.until(host.open())).last).toBe(RECORDS + 1)
   expect(extensionsOf(host)).toEqual(['seg', 'state'])
 })
 
