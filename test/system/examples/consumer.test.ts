@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { afterEach, expect, test } from 'vitest'
 import { Servers } from '../../cli/servers.js'
-import { expectShown } from '../../repo/docs/outputs.js'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
@@ -25,8 +24,8 @@ test('the consumer stores each order once, although it is killed', async () => {
   await second.shows('pears')
   await second.kill('SIGTERM')
 
-  const stored = (first.output + second.output).match(/^stored .*\n/gm)!.join('')
-  expectShown('docs/guides/topics.md', 'consumer', stored)
+  const stored = (first.output + second.output).match(/^stored .*/gm)
+  expect(stored).toEqual(['stored orders.new { apples: 2 }', 'stored orders.new { pears: 1 }'])
   using db = new DatabaseSync(join(servers.dir, 'orders.db'))
   const rows = db.prepare('SELECT data FROM orders').all()
   expect(rows.map(({ data }) => data)).toEqual(['{"apples":2}', '{"pears":1}'])

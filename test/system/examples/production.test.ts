@@ -6,7 +6,7 @@ import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { whyNoNamespaces } from '../../../bench/harness/namespaces/availability.js'
 import { Lan } from '../../../bench/harness/namespaces/lan.js'
 import { Namespace } from '../../../bench/harness/namespaces/namespace.js'
@@ -18,6 +18,8 @@ import { watchWarnings } from '../../warnings/warnings.js'
 import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
+
+const HEALTHY = { timeout: 60_000, interval: 500 }
 
 async function deployment() {
   const cwd = mkdtempSync(join(tmpdir(), 'tutti-production-'))
@@ -57,12 +59,16 @@ test('a server that has waited for a majority reports its exclusion, and no warn
   expect(a.output).not.toContain('TUTTI_EXCLUDED')
 })
 
-describe.runIf(whyNoNamespaces() === undefined)('the commands of "Deploy three servers" (root)', () => {
-  // served.test.ts covers the rest of the page.
-  const [ownServers] = textOf('docs/operations/production.md').split(/^## Dedicated servers$/m)
-  const blocks = [...ownServers.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(([, commands]) => commands)
-  const [install, version, createSecret, addProgram, setPeers, ...fromStep5] = blocks
-  const [startA, startB, startC, top, backUp, verify, setLocalPeers, ...untested] = fromStep5
+/** The shell blocks of a page, or of one of its sections. */
+function commandsIn(page: string, heading = ''): string[] {
+  const text = textOf(`docs/operations/${page}.md`)
+  const section = heading === '' ? text : text.split(/^## /m).find(each => each.startsWith(`${heading}\n`))!
+  return [...section.matchAll(/^ *```sh\n([\s\S]*?)^ *```$/gm)].map(([, commands]) => commands)
+}
+
+describe.runIf(whyNoNamespaces() === undefined)('the commands of the manual for production (root)', () => {
+  const [install, version, createSecret, setVariables, ...fromStep4] = commandsIn('production')
+  const [serveA, askHealth, top, publishAndConsume, setLocalVariables, ...untested] = fromStep4
   // Newer versions of npm warn about settings of the machine, which would change the output of `npx`.
   const npm = { npm_config_prefer_offline: 'true', npm_config_audit: 'false', npm_config_loglevel: 'error' }
   const env = { ...process.env, NO_COLOR: '1', ...npm }
@@ -101,6 +107,10 @@ describe.runIf(whyNoNamespaces() === undefined)('the commands of "Deploy three s
         process.kill(-child.pid!, 'SIGINT')
         await ended
       },
+      async kill(): Promise<void> {
+        process.kill(-child.pid!, 'SIGKILL')
+        await ended
+      },
     }
   }
 
@@ -119,50 +129,71 @@ describe.runIf(whyNoNamespaces() === undefined)('the commands of "Deploy three s
     return { network, folder }
   }
 
-  /** Steps 1 to 3. */
+  /** Steps 1 and 2. */
   async function prepare(first: Host, ...others: Host[]): Promise<void> {
     expectShown('docs/operations/production.md', 'version', await paste(first, version).all())
     expectShown('docs/operations/production.md', 'secret', await paste(first, createSecret).all())
     for (const { folder } of others) cpSync(join(first.folder, 'secret'), join(folder, 'secret'))
-    for (const host of [first, ...others]) await paste(host, addProgram).all()
-  }
-
-  /** Steps 4 to 8. */
-  async function operate([first, second, third]: Host[], variable: string): Promise<void> {
-    const on = (host: Host, commands: string) => paste(host, variable + commands)
-    const a = on(first, startA)
-    expectShown('docs/operations/production.md', 'waiting', await a.upTo('waiting'))
-    const b = on(second, startB)
-    await b.upTo('waiting')
-    const c = on(third, startC)
-    expectShown('docs/operations/production.md', 'up', await a.upTo('is up'))
-    for (const server of [b, c]) await server.upTo('is up, start number 1')
-    expectShown('docs/operations/production.md', 'top', await on(first, top).all())
-
-    await c.pressCtrlC()
-    expectShown('docs/operations/production.md', 'absent', await on(first, top).all())
-    expectShown('docs/operations/production.md', 'restarted', await on(third, startC).upTo('is up'))
-
-    expectShown('docs/operations/production.md', 'backup', await on(second, backUp).all())
-    expectShown('docs/operations/production.md', 'verified', await on(second, verify).all())
   }
 
   test('are all run below', () => expect(untested).toEqual([]))
 
-  test('work on three hosts', async () => {
-    const lan = Lan.of(3)
+  test('deploy a feed, replace a dead machine, and make a backup', async () => {
+    const lan = Lan.of(5)
     onTestFinished(() => lan.remove())
-    const [first, ...others] = lan.hosts.map(hostOn)
-    await prepare(first, ...others)
-    const variable = setPeers.replace(/10\.0\.0\.(\d)/g, (_, number) => lan.address(number - 1))
-    await operate([first, ...others], variable)
+    const [a, b, c, replacement, client] = lan.hosts.map(hostOn)
+    await prepare(a, b, c, replacement, client)
+    const on = (host: Host, commands: string) =>
+      paste(
+        host,
+        (setVariables + commands).replace(/10\.0\.0\.(\d)/g, (_, number) => lan.address(number - 1)),
+      )
+    const awaitHealth = (host: Host) =>
+      vi.waitFor(async () => {
+        const answer = await on(host, askHealth.replace('curl', 'curl --silent')).all()
+        expectShown('docs/operations/production.md', 'healthz', answer)
+      }, HEALTHY)
+
+    const servers = Object.entries({ a, b, c }).map(([name, host]) => on(host, serveA.replace(' a ', ` ${name} `)))
+    for (const host of [a, b, c]) await awaitHealth(host)
+    expectShown('docs/operations/production.md', 'top', await on(a, top).all())
+    const consumer = on(client, publishAndConsume)
+    expectShown('docs/operations/production.md', 'consumer', /^stored.*/m.exec(await consumer.upTo('stored'))![0])
+    await consumer.pressCtrlC()
+
+    const [listSeats, serveReplacement] = commandsIn('procedures', 'Replace a dead machine')
+    await servers[2].kill()
+    c.network.sh('ip link set eth0 down')
+    await vi.waitFor(async () => expect(await on(a, listSeats).all()).toMatch(/ c +absent$/m), HEALTHY)
+    on(replacement, serveReplacement)
+    await awaitHealth(replacement)
+    expect((await on(a, listSeats).all()).match(/ [abc] +votes$/gm)).toHaveLength(3)
+    expect(await on(client, publishAndConsume.replace('apples', 'pears')).upTo('pears')).not.toContain('apples')
+
+    const saved = await on(b, commandsIn('procedures', 'Back up')[0]).all()
+    expectShown('docs/operations/procedures.md', 'backup', saved.replace(/^tutti: waiting.*\n/gm, ''))
   })
 
-  test('work on one machine', async () => {
+  test('run the servers of your own program on one machine', async () => {
     const network = new Namespace('machine')
     onTestFinished(() => network.remove())
     const host = hostOn(network)
     await prepare(host)
-    await operate([host, host, host], setLocalPeers)
+    const [addProgram, startA, ...others] = commandsIn('own-servers')
+    expect(others).toEqual([])
+    await paste(host, addProgram).all()
+    const start = (name: string) => paste(host, setLocalVariables + startA.replace(' a ', ` ${name} `))
+
+    const a = start('a')
+    expectShown('docs/operations/own-servers.md', 'waiting', await a.upTo('waiting'))
+    const b = start('b')
+    await b.upTo('waiting')
+    const c = start('c')
+    expectShown('docs/operations/own-servers.md', 'up', await a.upTo('is up'))
+    for (const server of [b, c]) await server.upTo('is up, start number 1')
+
+    await c.pressCtrlC()
+    expectShown('docs/operations/own-servers.md', 'absent', await paste(host, setLocalVariables + top).all())
+    expectShown('docs/operations/own-servers.md', 'restarted', await start('c').upTo('is up'))
   })
 })
