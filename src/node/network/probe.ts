@@ -308,11 +308,11 @@ function adviceFor(
       `${unheard.address} answers, but its multicasts do not arrive on ${at.name}: open UDP port ${port} and IGMP in the firewall, check the switch for IGMP snooping, or use \`peers\`.`,
     )
   }
-  if (RUNTIME !== 'node') {
-    advice.push('For full speed, run tutti on Node.js: see docs/operations/platforms.md.')
+  if (RUNTIME === 'deno') {
+    advice.push('For full speed, run tutti on Node.js or Bun: see docs/operations/platforms.md.')
   } else if (process.platform === 'linux' && !native) {
     advice.push(
-      `${isMainThread ? 'Install' : 'Only the main thread can use'} the optional package koffi: without it each packet needs its own system call, at a tenth of the rate.`,
+      `${isMainThread ? 'Install' : 'Only the main thread can use'} the optional package koffi: without it each packet needs its own system call, which lowers the throughput.`,
     )
   } else if (native && !seen.trainsCut) {
     advice.push(
