@@ -3,7 +3,7 @@
 import type { DamagedLogFate, DamagedLogHandler } from '../base/ports.js'
 import { type Disk, type InRoom, isFullError } from './disk.js'
 import { remainsOf } from './remains.js'
-import { GUARD, isLogFile } from './segment.js'
+import { isLogFile } from './segment.js'
 
 const FOLDER = /^damaged-[\da-f]{8}$/
 
@@ -58,13 +58,12 @@ export class DamagedLogs {
         if (fate !== before?.fate) handler.report({ path, fate, error })
       }
       try {
-        const names = (await this.#disk.list(folder)).map(({ name }) => name)
-        const files = names.filter(isLogFile)
+        const files = (await this.#disk.list(folder)).map(({ name }) => name).filter(isLogFile)
         if (files.length === 0) continue
         if (lineage === undefined) report('unreplaced')
         else if (await this.#isForeign(folder, lineage, handler)) report('foreign')
         else {
-          await this.#disk.removeFolder(folder, names.includes(GUARD) ? [GUARD, ...files] : files)
+          await this.#disk.removeFolder(folder, files)
           this.#deletions++
           report('deleted')
           return true

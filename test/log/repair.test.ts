@@ -4,7 +4,6 @@ import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promi
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { GUARD } from '../../src/log/segment.js'
 import { killAll, ownGroup, PipeProcess, runTutti } from '../cli/pipe-process.js'
 
 let folder: string
@@ -110,7 +109,7 @@ describe('tutti log', () => {
 
     const { code, stdout } = await runTutti(['log', dirOf('b'), '--adopt', '--json'])
     expect(code).toBe(0)
-    expect(await readdir(JSON.parse(stdout).aside)).toEqual([GUARD, expect.stringMatching(/\.seg$/)])
+    expect(await readdir(JSON.parse(stdout).aside)).toEqual([expect.stringMatching(/\.seg$/)])
     const b = start('b')
     await b.until(() => textsOf(b).length > 0)
     expect(textsOf(b)).toEqual(['one'])

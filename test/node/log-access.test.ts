@@ -186,7 +186,7 @@ describe.runIf(isPosix)('syncs', () => {
     const events = watchCalls()
     const disk = await openDirectory(root)
     const aside = await setAside(disk, 'aside').finally(() => disk.release())
-    expect(events).toEqual([root, ...Array(3).fill(['rename', aside, root]).flat()])
+    expect(events).toEqual([root, root, 'rename', aside, root, 'rename', aside, root])
   })
 })
 

@@ -1,7 +1,6 @@
 import type { TuttiError } from 'tutti'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { DAMAGES, damageFile, logFilesOf, replaceFile } from '../../../campaigns/damage.js'
-import { GUARD } from '../../../src/log/segment.js'
 import { summarize } from '../../../src/log/summary.js'
 import { SeededRandom } from '../../../src/sim/random.js'
 import { type Application, votersIn } from '../../setup/logged-world.js'
@@ -113,7 +112,7 @@ describe('at the start', () => {
           const what = `${JSON.stringify(harm)}, ${order}`
           expect(await restart(world, order), what).toEqual([WRITES, WRITES, WRITES])
           const aside = [...world.disk(name, 'log').files.keys()].flatMap(path => path.split('/')[1] ?? [])
-          expect(aside.sort(), what).toEqual(wasIntact ? [] : [GUARD, ...before.keys()])
+          expect(aside.sort(), what).toEqual(wasIntact ? [] : [...before.keys()])
         }
       }
     },

@@ -1,6 +1,7 @@
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { damageFile, logFilesOf, replaceFile } from '../../../campaigns/damage.js'
+import { GUARD } from '../../../src/log/segment.js'
 import { ByzantineWorld } from '../../setup/byzantine-world.js'
 import { ServedWorld } from '../../setup/served-world.js'
 
@@ -161,7 +162,7 @@ describe.each(Object.keys(FORMS))('%s', form => {
     await servers.heal()
     servers.stopAll()
     for (const disk of [...servers.names].map(name => servers.world.disk(name, 'log')))
-      for (const file of logFilesOf(disk)) replaceFile(disk, file, undefined)
+      for (const file of [GUARD, ...logFilesOf(disk)]) replaceFile(disk, file, undefined)
     await servers.startAll()
     await servers.write(1)
     servers.leaveRoom(1_000)
