@@ -2,7 +2,7 @@ import { type DeliveredEvent, Delivery, isView, type StateEvent } from '../base/
 import type { ViewEvent } from '../base/types.js'
 import { type ChannelId, doChecksAgree } from '../wire/channel-id.js'
 import type { MemberContext } from './context.js'
-import type { DeliverySink } from './driver.js'
+import type { DeliveryStage } from './driver.js'
 import type { EventQueue } from './event-queue.js'
 import type { MemberParts } from './member-parts.js'
 import type { SendManager } from './send-manager.js'
@@ -40,7 +40,7 @@ export interface DispatchTargets {
  * 3. The views are installed.
  * 4. The readers run: first the group's, then the services, then those of the channels.
  */
-export class Dispatcher implements DeliverySink {
+export class Dispatcher implements DeliveryStage {
   readonly #context: MemberContext
   readonly #to: DispatchTargets
   /** The queue of the group itself. */
