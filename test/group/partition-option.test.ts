@@ -1,6 +1,6 @@
 import type { JoinOptions, TuttiError } from 'tutti'
 import { ReplicatedMap } from 'tutti/map'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { FOUNDING_PARTITION } from '../../src/runtime/join-options.js'
 import { newWorld } from '../setup/world.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
@@ -72,8 +72,11 @@ test('a server whose group gives way to one with the other value stops, and comm
     })
   })
   const left = new Promise<void>(resolve => c.once('left', resolve))
+  // The simulator's recorder learns of a departure in this way.
+  const leave = vi.spyOn(c, 'leave')
   heal()
   await world.until(left)
+  expect(leave).toHaveBeenCalledOnce()
   expect(errors).toMatchObject([{ code: 'ERR_TUTTI_OPTION', message: expect.stringContaining("'continue'") }])
   expect(await write).toBe('ERR_TUTTI_LEFT')
   expect([...atA.keys()]).toEqual(['1'])
