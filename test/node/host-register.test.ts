@@ -1,10 +1,10 @@
 import { once } from 'node:events'
 import { linkSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
-import { createServer } from 'node:net'
+import { createServer, Socket } from 'node:net'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { HostEntry, Resident } from '../../src/base/ports.js'
 import { socketPrefix } from '../../src/node/host/local-sockets.js'
-import { NodeHost, SPARES } from '../../src/node/host/node-host.js'
+import { ATTEMPTS_MAX, NodeHost, SPARES } from '../../src/node/host/node-host.js'
 
 const PORT = 7475
 const newKey = (): string => crypto.randomUUID().slice(-12)
@@ -85,6 +85,21 @@ test('a member that finds no name is refused', async () => {
   for (let i = 0; i < SPARES; i++) await silent(`tutti-${group}-spare${i}`)
   await enter(PORT)
   await expect(enter(40_000)).rejects.toThrow(`room for only ${SPARES} members`)
+})
+
+test('the members of many groups search at once with few descriptors', async () => {
+  const members = [await site().enter(PORT), await site().enter(PORT), await site().enter(PORT)]
+  const { connect } = Socket.prototype
+  const sockets: Socket[] = []
+  let openMax = 0
+  const spy = vi.spyOn(Socket.prototype, 'connect').mockImplementation(function (this: Socket, ...args) {
+    sockets.push(this)
+    openMax = Math.max(openMax, sockets.filter(({ destroyed }) => !destroyed).length)
+    return connect.apply(this, args)
+  })
+  onTestFinished(() => spy.mockRestore())
+  expect(await Promise.all(members.map(({ search }) => search()))).toEqual([[], [], []])
+  expect(openMax).toBe(ATTEMPTS_MAX)
 })
 
 describe.runIf(process.platform === 'linux')('a member of release 0.11', () => {

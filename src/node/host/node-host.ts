@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { NOTHING } from '../../base/async.js'
 import type { HostEntry, HostKey, HostPort, Resident } from '../../base/ports.js'
 import type { Endpoint } from '../../base/types.js'
 import { portRange } from '../addresses/port-range.js'
@@ -9,6 +10,11 @@ import { Inquiry, NamedSocket, removeIfDead } from './local-sockets.js'
 export const SPARES = 112
 /** A process that takes longer to say who it is counts as absent, until the next search. */
 const ANSWER_MS = 100
+/** Even an attempt to reach a vacant name takes a descriptor, until the next turn of the event loop. */
+export const ATTEMPTS_MAX = 64
+
+/** All members in this thread make their attempts one batch after the other, because they share the descriptors. */
+let lastBatch: Promise<unknown> = Promise.resolve()
 
 const nameOf = (key: string, place: number | string): string => `tutti-${key}-${place}`
 const spareOf = (number: number): string => `spare${number % SPARES}`
@@ -117,21 +123,34 @@ export class NodeHost implements HostPort {
   /** Returns those whose name another member has, each with its answer. */
   async #ask<T extends { readonly name: string }>(all: readonly T[]): Promise<[T, string | undefined][]> {
     const others = all.filter(({ name }) => !this.#sockets.has(name))
-    const inquiries = others.map(({ name }) => {
-      if (this.#inquiries.get(name)?.isOver) this.#inquiries.delete(name)
-      return this.#inquiries.getOrInsertComputed(name, () => new Inquiry(name))
-    })
-    await Promise.race([
-      Promise.all(inquiries.map(({ answered }) => answered)),
-      delay(ANSWER_MS, undefined, { ref: false }),
-    ])
+    const inquiries: Inquiry[] = []
+    while (inquiries.length < others.length) {
+      const names = others.slice(inquiries.length, inquiries.length + ATTEMPTS_MAX).map(({ name }) => name)
+      const batch = lastBatch.then(() => this.#reach(names))
+      // The error goes to the member whose batch this is.
+      lastBatch = batch.catch(NOTHING)
+      inquiries.push(...(await batch))
+    }
+    await awaitBriefly(inquiries.map(({ answered }) => answered))
     return inquiries.flatMap(({ failure, isVacant, isOver, line }, i): [T, string | undefined][] => {
       if (isOver) this.#inquiries.delete(others[i].name)
       if (failure !== undefined) throw failure
       return isVacant ? [] : [[others[i], line]]
     })
   }
+
+  async #reach(names: readonly string[]): Promise<Inquiry[]> {
+    const inquiries = names.map(name => {
+      if (this.#inquiries.get(name)?.isOver) this.#inquiries.delete(name)
+      return this.#inquiries.getOrInsertComputed(name, () => new Inquiry(name))
+    })
+    await awaitBriefly(inquiries.map(({ reached }) => reached))
+    return inquiries
+  }
 }
+
+const awaitBriefly = (all: readonly Promise<void>[]): Promise<unknown> =>
+  Promise.race([Promise.all(all), delay(ANSWER_MS, undefined, { ref: false })])
 
 const inRangeOf = ({ key, port: first }: HostKey): Candidate[] =>
   portRange(first).map(port => ({
