@@ -103,6 +103,13 @@ describe('the load', () => {
     expect(tally(await all(replies))).toEqual({ a: 10, b: 10, c: 10 })
   })
 
+  test('of a member that has just joined is not held back if that would use up its timeout', async () => {
+    const [worker] = (await busesOf('ab')).buses
+    worker.respond('x', () => sim.sleep(450).then(() => 'a'))
+    const client = new TopicBus(await sim.member('client', { voter: false }))
+    expect(tally(await all(times(20, () => client.request('x', null, { timeoutMs: 500 }))))).toEqual({ a: 20 })
+  })
+
   test('avoids a responder whose handler hangs, even after the timeout', async () => {
     const [a, b, c] = (await busesOf('abc')).buses
     b.respond('x', NEVER)

@@ -13,6 +13,9 @@ import { COLLECT_MS } from '../../../services/responders/announcers.js'
 import type { ResponderDirectory } from '../../../services/responders/directory.js'
 import { errorOf, readerOf } from './codec.js'
 
+/** Holding back a joiner's burst takes at most a tenth of a request's time, because the handler may need the rest. */
+const HELD_TIMEOUT_MS_MIN = 10 * COLLECT_MS
+
 export const TIMEOUT_MS = 10_000
 
 /** A call of `bus.request`, with its arguments checked and its data encoded. */
@@ -109,13 +112,14 @@ class PendingRequest extends OutgoingRequest implements Timer {
   }
 
   findRoute(): RequestRoute {
-    return this.requester.directory.routeOf(this.requester.channel.name, this.#call.topic, isInHurry(this.#call))
+    const { topic, timeoutMs } = this.#call
+    return this.requester.directory.routeOf(this.requester.channel.name, topic, timeoutMs < 2 * COLLECT_MS)
   }
 
   /** A request cannot be taken back, so a burst must not fill the queues of the responders that are heard of first. */
   get openMax(): number {
     const { directory, openMax } = this.requester
-    return directory.mayBeIncomplete && !isInHurry(this.#call) ? 1 : openMax
+    return directory.mayBeIncomplete && this.#call.timeoutMs >= HELD_TIMEOUT_MS_MIN ? 1 : openMax
   }
 
   get hasTimeout(): boolean {
@@ -259,6 +263,3 @@ export function requestAfterJoin(call: RequestCall, joined: Promise<void>, open:
     void joined.then(() => endWait(() => request(open())))
   })
 }
-
-/** Whether a request cannot wait until the responders have been collected. */
-const isInHurry = ({ timeoutMs }: RequestCall): boolean => timeoutMs < 2 * COLLECT_MS
