@@ -6,6 +6,8 @@ import type { MemberContext } from './context.js'
 
 const KEY_DIGITS = 24
 
+const isOnLoopback = ({ address }: Endpoint): boolean => address.startsWith('127.') || address === '::1'
+
 /**
  * The keys of a member in the register of its host. Two processes that can form one group seek a key of each other.
  *
@@ -34,12 +36,11 @@ export function hostEntryOf(
     ...keysAt([options.interface, peers], ports),
   ]
   const having = (ports: readonly number[]): HostKey[] => keysAt({ unlisted: endpoint.address }, ports)
-  const localPorts = (endpoints: readonly Endpoint[] = []): number[] =>
-    endpoints.filter(isLocal).map(({ port }) => port)
-  const local = localPorts(driver.listedPeers)
+  // A member that does not list itself may have the address of an interface, although its peers are on loopback.
+  const local = (driver.listedPeers ?? []).filter(peer => isLocal(peer) || isOnLoopback(peer)).map(({ port }) => port)
   const listed = local.length > 0 ? local : [own]
   const unlisted = listed.includes(own) ? [] : [own]
-  const contacts = localPorts(driver.peerContacts?.map(contact => contact.endpoint))
+  const contacts = (driver.peerContacts ?? []).flatMap(({ endpoint }) => (isLocal(endpoint) ? endpoint.port : []))
   return {
     group: hashOf(null),
     endpoint,
