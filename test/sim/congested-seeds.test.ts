@@ -10,9 +10,8 @@ import { EVERY_CASE } from '../tier.js'
 
 const congested = true
 const SEEDS = EVERY_CASE ? 2 : 1
-const timeout = SEEDS * 600_000
 
-test('messages keep every guarantee while queues overflow', { tags: 'slow', timeout }, async () => {
+test('messages keep every guarantee while queues overflow', { tags: 'slow' }, async () => {
   const workload = messageWorkload({ congested, ...{} })
   const { failed, figures } = await runWorkload(workload, 1, SEEDS)
   expect(failed).toEqual([])
@@ -25,7 +24,7 @@ test.each([
   ['calls', callsWorkload],
   ['transactions', transactionsWorkload],
   ['byzantine', byzantineWorkload],
-])('the workload %s keeps every guarantee on congested links', { tags: 'slow', timeout }, async (_, workload) => {
+])('the workload %s keeps every guarantee on congested links', { tags: 'slow' }, async (_, workload) => {
   const { failed, figures } = await runWorkload(workload({ congested }), 1, SEEDS)
   expect(failed).toEqual([])
   expect(figures.congestions).toBeGreaterThanOrEqual(SEEDS)

@@ -15,8 +15,6 @@ import { topicsWorkload } from '../../campaigns/workloads/topics/run.js'
 import { transactionsWorkload } from '../../campaigns/workloads/transactions/run.js'
 import { FULL } from '../tier.js'
 
-const timeout = 600_000
-
 const WORKLOADS = Object.entries({
   calls: callsWorkload,
   transactions: transactionsWorkload,
@@ -29,18 +27,14 @@ const WORKLOADS = Object.entries({
   }),
 })
 
-test.each(WORKLOADS)(
-  '%s: servers with logs, a secret and followers',
-  { tags: 'slow', timeout },
-  async (_, workloadOf) => {
-    const workload = workloadOf({ logs: true, sealed: true, servers: 3, votersMax: 3 })
-    expect((await runWorkload(workload, 1, 1)).failed).toEqual([])
-  },
-)
+test.each(WORKLOADS)('%s: servers with logs, a secret and followers', { tags: 'slow' }, async (_, workloadOf) => {
+  const workload = workloadOf({ logs: true, sealed: true, servers: 3, votersMax: 3 })
+  expect((await runWorkload(workload, 1, 1)).failed).toEqual([])
+})
 
 test.each([...WORKLOADS, ['entries', entriesWorkload]])(
   "%s: confirm: 'majority'",
-  { tags: 'slow', timeout },
+  { tags: 'slow' },
   async (_, workloadOf) => {
     const workload = workloadOf({ logs: true, servers: 3, confirm: 'majority' })
     expect((await runWorkload(workload, 1, 1)).failed).toEqual([])

@@ -6,14 +6,12 @@ import { podsWorkload } from '../../campaigns/workloads/pods/run.js'
 import { stateWorkload } from '../../campaigns/workloads/state/run.js'
 import { SOAK } from '../tier.js'
 
-const timeout = SOAK ? 600_000 : 120_000
-
-test.each([true, false])('an orchestrator replaces pods; logs: %s', { timeout }, async logs => {
+test.each([true, false])('an orchestrator replaces pods; logs: %s', async logs => {
   const { failed, figures } = await runWorkload(podsWorkload({ logs, peers: true }), 1, SOAK ? 50 : 2)
   expect(failed).toEqual([])
   expect(figures['confirmed writes']).toBeGreaterThan(50)
 })
 
-test('another workload holds with peers', { timeout }, async () => {
+test('another workload holds with peers', async () => {
   expect((await runWorkload(stateWorkload({ peers: true, congested: false }), 1, SOAK ? 20 : 1)).failed).toEqual([])
 })

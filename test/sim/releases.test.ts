@@ -20,7 +20,7 @@ test.each(['0.1.0', '0.9.0'])('a build of %s is refused', async version => {
   await expect(loadRelease(packageOf(version))).rejects.toThrow(`it has the version ${version}, but must have`)
 })
 
-describe.runIf(hasRelease(PREVIOUS_RELEASE))('the previous release', { tags: 'slow', timeout: 600_000 }, () => {
+describe.runIf(hasRelease(PREVIOUS_RELEASE))('the previous release', { tags: 'slow' }, () => {
   test('is the oldest that loads', async () => {
     const { version } = JSON.parse(readFileSync(join(buildRelease(PREVIOUS_RELEASE), 'package.json'), 'utf8'))
     await expect(loadRelease(packageOf('0.0.0'))).rejects.toThrow(`must have ${version} or a later one`)

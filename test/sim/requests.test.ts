@@ -76,6 +76,6 @@ test.each([
   expect(checkRequests(history as never).map(({ checker }) => checker)).toEqual(checkers)
 })
 
-test('requests keep their guarantees under faults', { tags: 'slow', timeout: 120_000 }, async () => {
+test('requests keep their guarantees under faults', { tags: 'slow' }, async () => {
   expect((await runWorkload(requestsWorkload(), 1, 4)).failed).toEqual([])
 })

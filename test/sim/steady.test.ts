@@ -5,8 +5,6 @@ import { STEADY_CHECKERS } from '../../campaigns/workloads/steady/checkers.js'
 import { steadyWorkload } from '../../campaigns/workloads/steady/run.js'
 import { byTier, casesByTier } from '../tier.js'
 
-const timeout = 600_000
-
 describe('the checkers', () => {
   const site = { members: 9, hasPeers: false, disks: 0, roundTripMs: 0.4, bytesPerMs: 125_000 }
   const write = { kind: 'write', host: 'a', bytes: 100 }
@@ -69,7 +67,7 @@ const VARIANTS = [
   { members: 9, servers: 3, logs: true, confirm: 'majority' },
 ]
 
-test.each(casesByTier(VARIANTS, [0]))('a stable group holds the bounds with %j', { timeout }, async options => {
+test.each(casesByTier(VARIANTS, [0]))('a stable group holds the bounds with %j', async options => {
   const { failed, figures } = await runWorkload(steadyWorkload(options), 1, byTier(1, 2, 20))
   expect(failed).toEqual([])
   expect(figures['lone calls']).toBeGreaterThan(50)

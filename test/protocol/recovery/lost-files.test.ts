@@ -103,7 +103,7 @@ describe.each(Object.entries(ALL_FORMS))('%s', (_, form) => {
     expect(shop.texts.a).toEqual(shop.confirmed)
   })
 
-  test('cleanups at random times under load lose no write', { timeout: 300_000 }, async () => {
+  test('cleanups at random times under load lose no write', async () => {
     for (let seed = 1; seed <= (SOAK ? 30 : 2); seed++) {
       const random = new SeededRandom(seed)
       const hasState = form.dedicated === undefined
