@@ -17,3 +17,7 @@ export const byTier = <T>(quick: T, full: T, soak: T = full): T => (SOAK ? soak 
 /** The cases of a table for this tier. `npm test` runs only those at the given positions. */
 export const casesByTier = <T>(cases: readonly T[], positions: readonly number[]): T[] =>
   FULL ? [...cases] : positions.map(position => cases[position])
+
+/** The cases of a slow table for this tier. CI runs only those at the given positions, and the soak runs all. */
+export const casesInCi = <T>(cases: readonly T[], positions: readonly number[]): T[] =>
+  EVERY_CASE ? [...cases] : positions.map(position => cases[position])

@@ -6,6 +6,7 @@ import { lock } from 'tutti/lock'
 import { backupLog, inspectLog, restoreLog } from 'tutti/log'
 import { runOnce } from 'tutti/run-once'
 import { describe, expect, test } from 'vitest'
+import { casesInCi } from '../tier.js'
 import {
   ENDINGS,
   ENTRIES,
@@ -87,10 +88,11 @@ async function forAllArchives(check: (file: string) => Promise<void>): Promise<v
     if (result.status === 'rejected') throw new Error(files[i], { cause: result.reason })
 }
 
-describe('the logs of each archive', () => {
+// One process runs three members for each archive, so the time grows with each release.
+describe('the logs of each archive', { timeout: 600_000 }, () => {
   test('can be backed up, and restored to a new group', () => forAllArchives(restoreBackup))
 
-  test.each(ENDINGS)('open whole, and can be continued (%s)', ending =>
+  test.each(casesInCi(ENDINGS, [1]))('open whole, and can be continued (%s)', ending =>
     forAllArchives(file => continueLogs(file, ending)),
   )
 })

@@ -4,6 +4,7 @@ import { type ChildProcess, fork, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import type { JoinOptions } from 'tutti'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { casesInCi } from '../tier.js'
 import { loopback, temporaryDirectory, until } from './loopback.js'
 import { buildRelease, hasRelease, PREVIOUS_RELEASE, ROOT } from './release.js'
 
@@ -169,12 +170,17 @@ describe.runIf(hasRelease())(
   `a rolling upgrade from ${PREVIOUS_RELEASE} and back (git history)`,
   { timeout: 300_000 },
   () => {
-    test.each([
-      ['in the default form', { expect: 2 }, false],
-      ['with servers', { servers: NAMES.length }, false],
-      ['with logs', { expect: 2 }, true],
-      ['with servers and logs', { servers: NAMES.length }, true],
-    ])('loses nothing %s', async (_, size, hasLogs) => {
+    test.each(
+      casesInCi(
+        [
+          ['in the default form', { expect: 2 }, false],
+          ['with servers', { servers: NAMES.length }, false],
+          ['with logs', { expect: 2 }, true],
+          ['with servers and logs', { servers: NAMES.length }, true],
+        ],
+        [0, 3],
+      ),
+    )('loses nothing %s', async (_, size, hasLogs) => {
       const [network, dir] = [loopback(), temporaryDirectory()]
       const workers = new Workers(buildRelease(), name => ({
         ...network,

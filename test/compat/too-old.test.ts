@@ -8,6 +8,7 @@ import { ReplicatedMap } from 'tutti/map'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { RELEASE } from '../../src/wire/release.js'
 import { World } from '../setup/world.js'
+import { casesInCi } from '../tier.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 import { buildRelease, hasRelease, importRelease, PREVIOUS_RELEASE, ROOT } from './release.js'
 
@@ -106,35 +107,43 @@ describe.runIf(hasRelease(PREVIOUS_RELEASE)).each(Object.entries(FORMS))('%s', (
     await expectWorking(world, 'a', 'b', 'c')
   })
 
-  test.each([1, 2, 3, 4])('members wait while the previous release keeps an outdated joiner (%i)', async seed => {
-    const world = await groupOf(seed, { a: previous, b: openGroup, c: openGroup })
-    const maps = await world.until(Promise.all(['b', 'c'].map(name => ReplicatedMap.open(world.groups[name], 'stock'))))
-    await world.until(maps[0].set('before', 1))
-    for (const to of ['b', 'c']) world.cut('old', to, { multicastOnly: true })
-    const errors: unknown[] = []
-    for (const name of ['b', 'c']) world.groups[name].on('error', error => errors.push(error))
-    world.spawn('old', {}, outdated).catch(() => {})
-    await world.run(4_500)
-    for (const name of ['b', 'c']) expect(world.logs[name]).toContain('excluded')
-    await world.run(30_000)
-    // With logs, the servers may restart the group without the joiner.
-    if (world.groups.a.view.members.some(({ name }) => name === 'old')) {
-      await world.runUntil(() => world.waits.b?.reason === 'version', 60_000)
-      expect(world.waits.b).toMatchObject({ members: ['old'], remedy: expect.stringMatching(/^old runs .* too old/) })
-    } else expect(form.log).toBeDefined()
-    world.crash('old')
-    await expectWorking(world, 'a', 'b', 'c')
-    await world.until(maps[0].set('after', 2))
-    await world.run(500)
-    expect(Object.fromEntries(maps[1])).toEqual({ before: 1, after: 2 })
-    expect(errors).toEqual([])
-  })
+  test.each(casesInCi([1, 2, 3, 4], [0]))(
+    'members wait while the previous release keeps an outdated joiner (%i)',
+    async seed => {
+      const world = await groupOf(seed, { a: previous, b: openGroup, c: openGroup })
+      const maps = await world.until(
+        Promise.all(['b', 'c'].map(name => ReplicatedMap.open(world.groups[name], 'stock'))),
+      )
+      await world.until(maps[0].set('before', 1))
+      for (const to of ['b', 'c']) world.cut('old', to, { multicastOnly: true })
+      const errors: unknown[] = []
+      for (const name of ['b', 'c']) world.groups[name].on('error', error => errors.push(error))
+      world.spawn('old', {}, outdated).catch(() => {})
+      await world.run(4_500)
+      for (const name of ['b', 'c']) expect(world.logs[name]).toContain('excluded')
+      await world.run(30_000)
+      // With logs, the servers may restart the group without the joiner.
+      if (world.groups.a.view.members.some(({ name }) => name === 'old')) {
+        await world.runUntil(() => world.waits.b?.reason === 'version', 60_000)
+        expect(world.waits.b).toMatchObject({ members: ['old'], remedy: expect.stringMatching(/^old runs .* too old/) })
+      } else expect(form.log).toBeDefined()
+      world.crash('old')
+      await expectWorking(world, 'a', 'b', 'c')
+      await world.until(maps[0].set('after', 2))
+      await world.run(500)
+      expect(Object.fromEntries(maps[1])).toEqual({ before: 1, after: 2 })
+      expect(errors).toEqual([])
+    },
+  )
 
-  test.each([1, 2, 3, 4, 5, 6])('the group recovers if an invitation overtakes the refusal (%i)', async seed => {
-    const world = await groupOf(seed, { a: previous, b: openGroup, c: openGroup })
-    await expect(world.until(world.spawn('old', {}, outdated))).rejects.toMatchObject(TOO_OLD)
-    await expectWorking(world, 'a', 'b', 'c')
-  })
+  test.each(casesInCi([1, 2, 3, 4, 5, 6], [0, 1]))(
+    'the group recovers if an invitation overtakes the refusal (%i)',
+    async seed => {
+      const world = await groupOf(seed, { a: previous, b: openGroup, c: openGroup })
+      await expect(world.until(world.spawn('old', {}, outdated))).rejects.toMatchObject(TOO_OLD)
+      await expectWorking(world, 'a', 'b', 'c')
+    },
+  )
 
   test.runIf(form.log)('servers restart without a log whose server is too old', async () => {
     const world = await groupOf(1, { a: openGroup, b: openGroup, c: previous })

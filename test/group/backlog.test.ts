@@ -5,6 +5,7 @@ import type { Simulation } from 'tutti/sim'
 import { transactions } from 'tutti/transactions'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { membersOf, newWorld, SMALL_WINDOW } from '../setup/world.js'
+import { casesInCi } from '../tier.js'
 
 /** Protocols beside messages that wait for a reader. */
 
@@ -34,12 +35,17 @@ function queueJobs(sender: Group, reader: Group, count = 100) {
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => i)
 
 describe('behind a window that stays closed', () => {
-  test.each([
-    ['the sequencer', 0, {}],
-    ['another member', 1, {}],
-    ['the sequencer of a view with followers', 0, { votersMax: 3 }],
-    ['a follower', 4, { votersMax: 3 }],
-  ])('%s sends more votes than the reserve has room for', { tags: 'slow' }, async (_, rank, options) => {
+  test.each(
+    casesInCi(
+      [
+        ['the sequencer', 0, {}],
+        ['another member', 1, {}],
+        ['the sequencer of a view with followers', 0, { votersMax: 3 }],
+        ['a follower', 4, { votersMax: 3 }],
+      ],
+      [0, 3],
+    ),
+  )('%s sends more votes than the reserve has room for', { tags: 'slow' }, async (_, rank, options) => {
     const groups = await membersOf(sim, ['a', 'b', 'c', 'd', 'e'], { ...QUIET, ...options })
     const [sender, caller, reader] = [groups[rank], groups[2], groups[3]]
     const participant = { prepare() {}, commit() {}, abort() {} }

@@ -8,6 +8,7 @@ import {
   type Reception,
 } from '../../campaigns/workloads/backpressure/history.js'
 import { backpressureWorkload } from '../../campaigns/workloads/backpressure/run.js'
+import { EVERY_CASE } from '../tier.js'
 
 const call: ApiCall = {
   member: 'b',
@@ -101,9 +102,9 @@ test('a failure has the codes of its causes', () => {
 const FIRST_SEED = 30
 
 test('protocols get on during backlogs', { tags: 'slow' }, async () => {
-  const { failed, figures, hashes } = await runWorkload(backpressureWorkload(), FIRST_SEED, 18)
+  const { failed, figures, hashes } = await runWorkload(backpressureWorkload(), FIRST_SEED, EVERY_CASE ? 18 : 4)
   expect(failed).toEqual([])
-  const rare = ['calls with a time limit', 'refused by a full queue', 'joins', 'congestions']
+  const rare = EVERY_CASE ? ['calls with a time limit', 'refused by a full queue', 'joins', 'congestions'] : []
   for (const figure of ['steps during a backlog', ...rare]) expect(figures[figure], figure).toBeGreaterThan(0)
   expect((await backpressureWorkload().run(FIRST_SEED)).hash).toBe(hashes[0])
 })

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { runWorkload } from '../../campaigns/workload.js'
 import { type CallRecord, checkCalls } from '../../campaigns/workloads/calls/checkers.js'
 import { callsWorkload } from '../../campaigns/workloads/calls/run.js'
+import { EVERY_CASE } from '../tier.js'
 
 const good: CallRecord = {
   request: 'q',
@@ -54,7 +55,7 @@ test.each<[string, string, Partial<CallRecord>]>([
 })
 
 test('2k + 1 replicas mask k wrong ones', { tags: 'slow' }, async () => {
-  const { failed, figures } = await runWorkload(callsWorkload(), 1, 12)
+  const { failed, figures } = await runWorkload(callsWorkload(), 1, EVERY_CASE ? 12 : 4)
   expect(failed).toEqual([])
   expect(figures['outvoted answers']).toBeGreaterThan(0)
 })

@@ -14,6 +14,7 @@ import {
   type RegisterOp,
 } from '../../campaigns/workloads/entries/history.js'
 import { entriesWorkload } from '../../campaigns/workloads/entries/run.js'
+import { EVERY_CASE } from '../tier.js'
 
 type Line = readonly [process: string, observation: EntriesObservation]
 
@@ -163,7 +164,7 @@ test('every checker has a broken history', () => {
 })
 
 test('the guarantees hold through faults', { tags: 'slow' }, async () => {
-  const { failed, figures } = await runWorkload(entriesWorkload(), 1, 6)
+  const { failed, figures } = await runWorkload(entriesWorkload(), 1, EVERY_CASE ? 6 : 3)
   expect(failed).toEqual([])
   expect(figures['event: expired']).toBeGreaterThan(0)
   expect(figures['sums of balances read']).toBeGreaterThan(0)

@@ -105,7 +105,7 @@ test.each([
   [{}, 1],
   [{ peers: true, confirm: 'majority' }, 101],
 ] as const)('each consumer reads the final log under faults: %o', { tags: 'slow' }, async (options, seed) => {
-  const { failed, figures } = await runWorkload(feedWorkload(options), seed, byTier(1, 3, 50))
+  const { failed, figures } = await runWorkload(feedWorkload(options), seed, byTier(1, 1, 50))
   expect(failed).toEqual([])
   expect(figures['of them kept files']).toBeGreaterThan(0)
   expect(figures['consumed messages']).toBeGreaterThan(figures['logged messages'])

@@ -14,8 +14,8 @@ const MESSAGES = { seconds: 20 }
 
 test.each([
   ['messages', messageWorkload({ votersMax, ...MESSAGES }), SOAK ? 6 : EVERY_CASE ? 3 : 1],
-  ['state', stateWorkload({ votersMax }), SOAK ? 15 : EVERY_CASE ? 6 : 3],
-  ['recovery', recoveryWorkload({ votersMax }), SOAK ? 15 : EVERY_CASE ? 6 : 3],
+  ['state', stateWorkload({ votersMax }), SOAK ? 15 : EVERY_CASE ? 6 : 1],
+  ['recovery', recoveryWorkload({ votersMax }), SOAK ? 15 : EVERY_CASE ? 6 : 1],
 ])('groups with followers keep every guarantee: %s', async (_, workload, seeds) => {
   expect((await runWorkload(workload, 1, seeds)).failed).toEqual([])
 })

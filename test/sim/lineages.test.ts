@@ -28,7 +28,7 @@ test.each([
 })
 
 test.each([3, 5])('%i servers without logs lose nothing, and always continue', { tags: 'slow' }, async servers => {
-  const { failed, figures } = await runWorkload(lineagesWorkload({ servers }), 1, byTier(1, 15, 200))
+  const { failed, figures } = await runWorkload(lineagesWorkload({ servers }), 1, byTier(1, 3, 200))
   expect(failed).toEqual([])
   expect(figures['confirmed writes']).toBeGreaterThan(0)
 })

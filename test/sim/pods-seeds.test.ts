@@ -7,7 +7,7 @@ import { stateWorkload } from '../../campaigns/workloads/state/run.js'
 import { SOAK } from '../tier.js'
 
 test.each([true, false])('an orchestrator replaces pods; logs: %s', async logs => {
-  const { failed, figures } = await runWorkload(podsWorkload({ logs, peers: true }), 1, SOAK ? 50 : 2)
+  const { failed, figures } = await runWorkload(podsWorkload({ logs, peers: true }), 1, SOAK ? 50 : 1)
   expect(failed).toEqual([])
   expect(figures['confirmed writes']).toBeGreaterThan(50)
 })

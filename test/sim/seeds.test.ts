@@ -7,7 +7,7 @@ import type { ScheduleOptions } from '../../campaigns/workloads/messages/schedul
 import { SOAK } from '../tier.js'
 
 /** Number of seeds for the default shape, and for each size of small groups. `npm run soak -- seeds` runs more. */
-const SEEDS = SOAK ? 12 : 5
+const SEEDS = SOAK ? 12 : 2
 const SMALL_SEEDS = SOAK ? 100 : 2
 /** The soak continues up to this number until it has met all events below. */
 const SEEDS_MAX = 120

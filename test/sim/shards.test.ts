@@ -3,6 +3,7 @@ import { runWorkload } from '../../campaigns/workload.js'
 import { checkShards, SHARD_CHECKERS } from '../../campaigns/workloads/shards/checkers.js'
 import { LOCK, ShardsHistory, type ShardsObservation } from '../../campaigns/workloads/shards/history.js'
 import { shardsWorkload } from '../../campaigns/workloads/shards/run.js'
+import { EVERY_CASE } from '../tier.js'
 
 type Line = readonly [process: string, observation: ShardsObservation]
 type Seen = Extract<ShardsObservation, { type: 'view' }>
@@ -130,7 +131,7 @@ test('every checker has a broken history', () => {
 })
 
 test('the guarantees hold through faults', { tags: 'slow' }, async () => {
-  const { failed, figures } = await runWorkload(shardsWorkload(), 1, 6)
+  const { failed, figures } = await runWorkload(shardsWorkload(), 1, EVERY_CASE ? 6 : 2)
   expect(failed).toEqual([])
   expect(figures['leases of shards']).toBeGreaterThan(0)
 })

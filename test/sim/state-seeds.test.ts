@@ -3,9 +3,9 @@
 import { expect, test } from 'vitest'
 import { runWorkload } from '../../campaigns/workload.js'
 import { stateWorkload } from '../../campaigns/workloads/state/run.js'
-import { SOAK } from '../tier.js'
+import { EVERY_CASE, SOAK } from '../tier.js'
 
-const SEEDS = SOAK ? 64 : 20
+const SEEDS = SOAK ? 64 : EVERY_CASE ? 20 : 4
 
 test(`shared state keeps its guarantees in ${SEEDS} seeds`, async () => {
   const { failed, figures } = await runWorkload(stateWorkload(), 1, SEEDS)

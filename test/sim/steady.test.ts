@@ -68,7 +68,7 @@ const VARIANTS = [
 ]
 
 test.each(casesByTier(VARIANTS, [0]))('a stable group holds the bounds with %j', async options => {
-  const { failed, figures } = await runWorkload(steadyWorkload(options), 1, byTier(1, 2, 20))
+  const { failed, figures } = await runWorkload(steadyWorkload(options), 1, byTier(1, 1, 20))
   expect(failed).toEqual([])
   expect(figures['lone calls']).toBeGreaterThan(50)
 })

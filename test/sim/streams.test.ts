@@ -3,6 +3,7 @@ import { runWorkload } from '../../campaigns/workload.js'
 import { checkStreams } from '../../campaigns/workloads/streams/checkers.js'
 import type { StreamReading, StreamReceipt, StreamRecord } from '../../campaigns/workloads/streams/history.js'
 import { streamsWorkload } from '../../campaigns/workloads/streams/run.js'
+import { EVERY_CASE } from '../tier.js'
 
 const reading: StreamReading = {
   member: 'b',
@@ -72,7 +73,7 @@ test.each<[string, string, Partial<StreamRecord>]>([
 })
 
 test('streams keep their guarantees through faults', { tags: 'slow' }, async () => {
-  const { failed, figures } = await runWorkload(streamsWorkload(), 1, 15)
+  const { failed, figures } = await runWorkload(streamsWorkload(), 1, EVERY_CASE ? 15 : 5)
   expect(failed).toEqual([])
   expect(figures['readers: ended']).toBeGreaterThan(0)
   expect(figures['readers: ERR_TUTTI_STREAM']).toBeGreaterThan(0)

@@ -6,6 +6,7 @@ import { outcomeOf } from '../../campaigns/workloads/topics/history.js'
 import { topicsWorkload } from '../../campaigns/workloads/topics/run.js'
 import { watchSplit } from '../../campaigns/workloads/topics/split.js'
 import type { TraceLine } from '../../src/sim/trace.js'
+import { EVERY_CASE } from '../tier.js'
 
 /** a retains 0 and 1 on x and 2 on y, clears y, and publishes 4. Then b subscribes, and a publishes 5 and 6. */
 function history() {
@@ -254,7 +255,7 @@ test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
 })
 
 test('topics keep their guarantees through faults', { tags: 'slow' }, async () => {
-  const { failed, figures } = await runWorkload(topicsWorkload(), 1, 15)
+  const { failed, figures } = await runWorkload(topicsWorkload(), 1, EVERY_CASE ? 15 : 4)
   expect(failed).toEqual([])
   expect(figures['retained values read']).toBeGreaterThan(0)
 })

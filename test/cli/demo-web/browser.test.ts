@@ -6,7 +6,7 @@ import { DemoSite } from '../../../src/cli/demo/web/site.js'
 import { CHAPTERS } from '../../../src/sim/diagram/chapters/index.js'
 import { hasBrowser, launchBrowser } from '../../browser.js'
 import { append, countersOf, type Facts, noFacts, observe, observePlayground } from '../../sim/diagram/facts.js'
-import { SOAK } from '../../tier.js'
+import { casesInCi, SOAK } from '../../tier.js'
 
 const PHONE = { viewport: { width: 390, height: 844 } }
 const PROJECTOR = { viewport: { width: 1_024, height: 768 } }
@@ -100,18 +100,21 @@ describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
     return page
   }
 
-  test.each(CHAPTERS)('plays the chapter $name, and draws what the trace has', async ({ name, scripts }) => {
-    const page = await open(`chapter=${name}&seed=42`)
-    await page.selectOption('#speed', '16')
-    await page.waitForSelector('#play[aria-label=Play]')
-    await page.check('#status')
-    for (const [i, script] of Object.values(scripts).entries()) {
-      const { scene, facts } = await observe(() => script(42))
-      const panel = page.locator('.panel').nth(i)
-      expect(await drawnIn(panel)).toEqual(facts)
-      expect(await panel.locator('.counters b').allTextContents()).toEqual(countersOf(scene.take()))
-    }
-  })
+  test.each(casesInCi(CHAPTERS, [2, 4]))(
+    'plays the chapter $name, and draws what the trace has',
+    async ({ name, scripts }) => {
+      const page = await open(`chapter=${name}&seed=42`)
+      await page.selectOption('#speed', '16')
+      await page.waitForSelector('#play[aria-label=Play]')
+      await page.check('#status')
+      for (const [i, script] of Object.values(scripts).entries()) {
+        const { scene, facts } = await observe(() => script(42))
+        const panel = page.locator('.panel').nth(i)
+        expect(await drawnIn(panel)).toEqual(facts)
+        expect(await panel.locator('.counters b').allTextContents()).toEqual(countersOf(scene.take()))
+      }
+    },
+  )
 
   test('says that it is loading until the chapter arrives, and shows nothing of the previous run', async () => {
     const page = await open('chapter=playground')

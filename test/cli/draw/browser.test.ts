@@ -6,6 +6,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { PEOPLE_MAX } from '../../../src/cli/draw/board.js'
 import { hasBrowser, launchBrowser } from '../../browser.js'
 import { freePort } from '../../ports.js'
+import { casesInCi } from '../../tier.js'
 import { ownGroup } from '../pipe-process.js'
 import { allShow, Sheet } from './sheet.js'
 import { killAll, pageId, Whiteboard } from './whiteboard.js'
@@ -175,7 +176,7 @@ describe.runIf(hasBrowser)('in browsers (Chromium)', () => {
     await sheet.shows('a')
   })
 
-  test('eight tabs of one browser all draw', async () => {
+  test('eight tabs of one browser all draw', { tags: 'soak' }, async () => {
     const member = await Whiteboard.start('ann', [...ownGroup(), '--http-port', '0'])
     const context = await browser.newContext()
     const sheets: Sheet[] = []
@@ -194,12 +195,17 @@ describe.runIf(hasBrowser)('in browsers (Chromium)', () => {
     await sheet.shows('a')
   })
 
-  test.each([
-    [320, 568],
-    [390, 844],
-    [844, 390],
-    [1024, 768],
-  ])('with 30 others, everything stays on a screen of %d by %d', async (width, height) => {
+  test.each(
+    casesInCi(
+      [
+        [320, 568],
+        [390, 844],
+        [844, 390],
+        [1024, 768],
+      ],
+      [0, 3],
+    ),
+  )('with 30 others, everything stays on a screen of %d by %d', async (width, height) => {
     const [name, ...options] = ownGroup()
     const { sheet, member } = await desk('W'.repeat(40), [name + '-long'.repeat(6), ...options])
     const { page } = sheet

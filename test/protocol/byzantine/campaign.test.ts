@@ -2,10 +2,11 @@ import { expect, test } from 'vitest'
 import { runWorkload } from '../../../campaigns/workload.js'
 import { byzantineWorkload } from '../../../campaigns/workloads/byzantine/run.js'
 import { checkByzantine, checkProgress, checkSnapshots, type HonestLife } from '../../../src/sim/byzantine/checkers.js'
+import { EVERY_CASE } from '../../tier.js'
 import { batchOf, Council } from './council.js'
 
 test('the guarantees hold, and equal seeds give equal runs', { tags: 'slow' }, async () => {
-  const { failed, hashes, figures } = await runWorkload(byzantineWorkload(), 1, 12)
+  const { failed, hashes, figures } = await runWorkload(byzantineWorkload(), 1, EVERY_CASE ? 12 : 4)
   expect(failed).toEqual([])
   expect(figures.roundChanges).toBeGreaterThan(0)
   expect((await byzantineWorkload().run(1)).hash).toBe(hashes[0])

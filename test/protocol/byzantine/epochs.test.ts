@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import type { ByzantineStatus } from '../../../src/protocol/byzantine/messages.js'
 import { signStatus } from '../../../src/protocol/byzantine/peers.js'
 import { type App, ByzantineWorld, members } from '../../setup/byzantine-world.js'
-import { SOAK } from '../../tier.js'
+import { casesInCi, SOAK } from '../../tier.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
 allowWarnings('ERR_TUTTI_REMOVED', 'TUTTI_BYZANTINE_MEMBERS', 'TUTTI_BYZANTINE_MISMATCH')
@@ -153,7 +153,7 @@ describe('a restart with logs', { tags: 'slow' }, () => {
     await expectInStep(world, [early, b, late, fresh])
   })
 
-  test.each(SOAK ? [...Array(40).keys()] : [0, 1, 2, 3, 4, 6, 9, 14])(
+  test.each(SOAK ? [...Array(40).keys()] : casesInCi([0, 1, 2, 3, 4, 6, 9, 14], [1, 3, 6]))(
     'all lose power %i ms into a change to seven',
     async ms => {
       const world = new ByzantineWorld(LOGGED)

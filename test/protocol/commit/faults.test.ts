@@ -6,7 +6,7 @@ import { checkTransactions } from '../../../campaigns/workloads/transactions/che
 import type { Event } from '../../../campaigns/workloads/transactions/history.js'
 import { transactionsWorkload } from '../../../campaigns/workloads/transactions/run.js'
 import { PROTOCOLS, type Protocol } from '../../../src/protocol/commit/decision.js'
-import { SOAK } from '../../tier.js'
+import { EVERY_CASE, SOAK } from '../../tier.js'
 
 const LOGS: JoinOptions = { log: { dir: 'log', sync: 'never' } }
 
@@ -154,7 +154,7 @@ test('a merge finishes the transactions of the table that it discards', { tags: 
 })
 
 test('random schedules keep the guarantees, and a seed repeats its run', { tags: 'slow' }, async () => {
-  const { failed, hashes, figures } = await runWorkload(transactionsWorkload(), 1, SOAK ? 30 : 15)
+  const { failed, hashes, figures } = await runWorkload(transactionsWorkload(), 1, SOAK ? 30 : EVERY_CASE ? 15 : 4)
   expect(failed).toEqual([])
   expect(figures['calls: committed']).toBeGreaterThan(0)
   expect((await transactionsWorkload().run(1)).hash).toBe(hashes[0])

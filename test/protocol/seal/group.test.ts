@@ -11,6 +11,7 @@ import { portableCipher } from '../../../src/protocol/seal/cipher.js'
 import { GroupSecret } from '../../../src/protocol/seal/keyring.js'
 import { epochIdOf, isSealed, PROBE, SEAL_BYTES, sealedTagOf, writeSealedHeader } from '../../../src/wire/sealed.js'
 import { World } from '../../setup/world.js'
+import { EVERY_CASE } from '../../tier.js'
 import { control } from '../hostile/forge.js'
 
 const [OLD, NEW] = ['the old secret of a test', 'the new secret of a test']
@@ -261,7 +262,7 @@ test.each([35, 297])('a short run has time to recover from its last fault: seed 
 
 test('seeds with faults and rotation keep every guarantee, and are reproducible', { tags: 'slow' }, async () => {
   const options = { sealed: true, members: 3, seconds: 10, messages: 30 }
-  const { failed, hashes } = await runCampaign(1, 10, options)
+  const { failed, hashes } = await runCampaign(1, EVERY_CASE ? 10 : 3, options)
   expect(failed).toEqual([])
   expect((await runCampaign(1, 1, options)).hashes).toEqual([hashes[0]])
 })
@@ -270,7 +271,7 @@ test.each(Object.entries({ state: stateWorkload, recovery: recoveryWorkload }))(
   'the %s workload keeps its guarantees with a secret',
   { tags: 'slow' },
   async (_, workloadOf) => {
-    const { failed, hashes } = await runWorkload(workloadOf({ sealed: true }), 1, 2)
+    const { failed, hashes } = await runWorkload(workloadOf({ sealed: true }), 1, EVERY_CASE ? 2 : 1)
     expect(failed).toEqual([])
     expect((await runWorkload(workloadOf(), 1, 1)).hashes).not.toEqual([hashes[0]])
   },

@@ -7,6 +7,7 @@ import { whyNoNamespaces } from '../../../bench/harness/namespaces/availability.
 import { Lan } from '../../../bench/harness/namespaces/lan.js'
 import type { Namespace } from '../../../bench/harness/namespaces/namespace.js'
 import { address6Of, addressOf } from '../../../src/runtime/options.js'
+import { casesInCi } from '../../tier.js'
 import { member, start, TUTTI } from './process.js'
 
 const isPossible = whyNoNamespaces() === undefined
@@ -42,12 +43,17 @@ async function addDuplicate(lan: Lan, host: Namespace): Promise<void> {
 }
 
 describe.runIf(isPossible)('an address that Linux checks for duplicates (root)', () => {
-  test.each([
-    ['multicast', {}],
-    ['peers', { peers: PEERS }],
-    ['the name of an interface', { interface: 'eth0' }],
-    ['the address of an interface', { interface: 'fd77::2' }],
-  ])('is awaited by a member with %s', async (_, options) => {
+  test.each(
+    casesInCi(
+      [
+        ['multicast', {}],
+        ['peers', { peers: PEERS }],
+        ['the name of an interface', { interface: 'eth0' }],
+        ['the address of an interface', { interface: 'fd77::2' }],
+      ],
+      [0],
+    ),
+  )('is awaited by a member with %s', async (_, options) => {
     const { first, second } = await twoHosts()
     start(first, member('peers' in options ? options : {}))
     addChecked(second)
@@ -136,17 +142,20 @@ describe.runIf(isPossible)('an address that Linux checks for duplicates (root)',
     expect(moving.output()).not.toMatch('ERR_TUTTI_INTERFACE')
   })
 
-  test.each(['fd77::3', 'fd77::2'])('is named once if it is a duplicate, and replaces %s of a member', async old => {
-    const { lan, second } = await twoHosts()
-    second.sh(`ip address add ${old}/64 dev eth0 nodad`)
-    const { output } = start(second, member({ interface: 'eth0' }))
-    await expect.poll(output).toMatch('view of 1')
-    takeAddress(lan)
-    second.sh(`printf 'address del ${old}/64 dev eth0\\naddress add fd77::2/64 dev eth0\\n' | ip -batch -`)
-    await expect.poll(output).toMatch(DUPLICATE)
-    await delay(2_500)
-    expect(output().split(DUPLICATE)).toHaveLength(2)
-  })
+  test.each(casesInCi(['fd77::3', 'fd77::2'], [0]))(
+    'is named once if it is a duplicate, and replaces %s of a member',
+    async old => {
+      const { lan, second } = await twoHosts()
+      second.sh(`ip address add ${old}/64 dev eth0 nodad`)
+      const { output } = start(second, member({ interface: 'eth0' }))
+      await expect.poll(output).toMatch('view of 1')
+      takeAddress(lan)
+      second.sh(`printf 'address del ${old}/64 dev eth0\\naddress add fd77::2/64 dev eth0\\n' | ip -batch -`)
+      await expect.poll(output).toMatch(DUPLICATE)
+      await delay(2_500)
+      expect(output().split(DUPLICATE)).toHaveLength(2)
+    },
+  )
 })
 
 describe.runIf(isPossible)('a member that has chosen IPv4 (root)', () => {
@@ -161,11 +170,16 @@ describe.runIf(isPossible)('a member that has chosen IPv4 (root)', () => {
   ]
   const WARNING = new RegExp(`TUTTI_IP_VERSION.*eth0.*'${address}'`)
 
-  test.each([
-    ['docker0', DOCKER, {}],
-    ['a link-local IPv4 address', [LINK_LOCAL], {}],
-    ['a link-local IPv4 address on its interface', [LINK_LOCAL], { interface: 'eth0' }],
-  ])('because of %s names the address with which it meets the others', async (_, commands, options) => {
+  test.each(
+    casesInCi(
+      [
+        ['docker0', DOCKER, {}],
+        ['a link-local IPv4 address', [LINK_LOCAL], {}],
+        ['a link-local IPv4 address on its interface', [LINK_LOCAL], { interface: 'eth0' }],
+      ],
+      [0],
+    ),
+  )('because of %s names the address with which it meets the others', async (_, commands, options) => {
     const { first, second } = await twoHosts()
     second.sh(ADDRESS, ...commands)
     start(first, member())
@@ -204,14 +218,19 @@ describe.runIf(isPossible)('a member that has chosen IPv4 (root)', () => {
     await expect.poll(start(second, [...TUTTI, 'top', 'shop']).output).toMatch(WARNING)
   })
 
-  test.each([
-    ['both IP versions', [ADDRESS, 'ip address add 10.77.0.2/24 dev eth0'], {}],
-    ['only IPv4', ['ip address add 10.77.0.2/24 dev eth0'], {}],
-    ['no network', [], {}],
-    ['the option address', [ADDRESS], { address: addressOf('shop') }],
-    ['the bridge as its interface', [ADDRESS], { interface: 'docker0' }],
-    ['peers', [ADDRESS], { peers: ['172.17.0.1'] }],
-  ])('does not warn with %s', async (_, commands, options) => {
+  test.each(
+    casesInCi(
+      [
+        ['both IP versions', [ADDRESS, 'ip address add 10.77.0.2/24 dev eth0'], {}],
+        ['only IPv4', ['ip address add 10.77.0.2/24 dev eth0'], {}],
+        ['no network', [], {}],
+        ['the option address', [ADDRESS], { address: addressOf('shop') }],
+        ['the bridge as its interface', [ADDRESS], { interface: 'docker0' }],
+        ['peers', [ADDRESS], { peers: ['172.17.0.1'] }],
+      ],
+      [0, 1],
+    ),
+  )('does not warn with %s', async (_, commands, options) => {
     const { second } = await twoHosts()
     second.sh(...commands, ...DOCKER)
     const { output } = start(second, member(options))
@@ -251,11 +270,16 @@ describe.runIf(isPossible)('an interface with several addresses (root)', () => {
     await expect.poll(output).toMatch('view of 2')
   })
 
-  test.each([
-    ['multicast', { address }],
-    ['the name of an interface', { address, interface: 'eth0' }],
-    ['peers that do not list it', { peers: [PEERS[0]] }],
-  ])('lets a member with %s avoid a deprecated one', async (_, options) => {
+  test.each(
+    casesInCi(
+      [
+        ['multicast', { address }],
+        ['the name of an interface', { address, interface: 'eth0' }],
+        ['peers that do not list it', { peers: [PEERS[0]] }],
+      ],
+      [0],
+    ),
+  )('lets a member with %s avoid a deprecated one', async (_, options) => {
     const { second } = await twoHosts()
     second.sh('ip address add fd77::2/64 dev eth0 nodad', 'ip address add fd77::3/64 dev eth0 nodad preferred_lft 0')
     await expect.poll(start(second, member(options)).output).toMatch('view of 1')
@@ -270,13 +294,16 @@ describe.runIf(isPossible)('an interface with several addresses (root)', () => {
   })
 })
 
-test.runIf(isPossible).each([undefined, 0, 7])('`ttl: %s` sets the hop limit of multicasts (root)', async ttl => {
-  const { first } = await twoHosts()
-  first.nft(
-    'add table ip6 hops',
-    'add chain ip6 hops out { type filter hook output priority 0 ; }',
-    `add rule ip6 hops out ip6 daddr ${address} ip6 hoplimit ${ttl ?? 1} counter`,
-  )
-  await expect.poll(start(first, member({ address, ttl })).output).toMatch('view of 1')
-  expect(first.sh('nft list table ip6 hops')).toMatch(/counter packets [1-9]/)
-})
+test.runIf(isPossible).each(casesInCi([undefined, 0, 7], [0, 2]))(
+  '`ttl: %s` sets the hop limit of multicasts (root)',
+  async ttl => {
+    const { first } = await twoHosts()
+    first.nft(
+      'add table ip6 hops',
+      'add chain ip6 hops out { type filter hook output priority 0 ; }',
+      `add rule ip6 hops out ip6 daddr ${address} ip6 hoplimit ${ttl ?? 1} counter`,
+    )
+    await expect.poll(start(first, member({ address, ttl })).output).toMatch('view of 1')
+    expect(first.sh('nft list table ip6 hops')).toMatch(/counter packets [1-9]/)
+  },
+)

@@ -13,6 +13,7 @@ import { addressOf } from '../../../src/runtime/options.js'
 import { knockOf, refusalOf } from '../../../src/wire/other-hosts.js'
 import { temporaryDirectory } from '../../compat/loopback.js'
 import { buildRelease, hasRelease } from '../../compat/release.js'
+import { casesInCi } from '../../tier.js'
 import { Host } from '../lab/host.js'
 import { start, TUTTI } from './process.js'
 
@@ -57,12 +58,17 @@ describe.runIf(isPossible)('nothing but knocks leaves the host (root)', () => {
   const IPV4 = { options: {}, cidrOf: (n: number) => `10.77.0.${n}/24`, router: '10.77.0.254' }
   const IPV6 = { options: { address: 'ff15::7475:1' }, cidrOf: (n: number) => `fd77::${n}/64`, router: 'fd77::fe' }
 
-  test.each([
-    ['IPv4', IPV4, []],
-    ['IPv4 without koffi', IPV4, ['--no-addons']],
-    ['IPv6', IPV6, []],
-    ['IPv6 without koffi', IPV6, ['--no-addons']],
-  ])('while the link flaps and the address changes, with %s', async (_, family, flags) => {
+  test.each(
+    casesInCi(
+      [
+        ['IPv4', IPV4, []],
+        ['IPv4 without koffi', IPV4, ['--no-addons']],
+        ['IPv6', IPV6, []],
+        ['IPv6 without koffi', IPV6, ['--no-addons']],
+      ],
+      [0, 3],
+    ),
+  )('while the link flaps and the address changes, with %s', async (_, family, flags) => {
     const { lan, first } = twoHosts()
     const configure = (n: number) =>
       first.sh(`ip address replace ${family.cidrOf(n)} dev eth0`, `ip route replace default via ${family.router}`)
@@ -278,11 +284,16 @@ describe.runIf(isPossible)('commands without a flag (root)', () => {
 })
 
 describe.runIf(isPossible && hasRelease())('a rolling upgrade from the previous release (root)', () => {
-  test.each([
-    ['on one host', [0, 0, 0], {}],
-    ['on one host with `peers`', [0, 0, 0], { peers: '10.77.0.1' }],
-    ['on several hosts', [0, 1, 0], { secret: false }],
-  ])('%s needs no change', async (_, places, network) => {
+  test.each(
+    casesInCi(
+      [
+        ['on one host', [0, 0, 0], {}],
+        ['on one host with `peers`', [0, 0, 0], { peers: '10.77.0.1' }],
+        ['on several hosts', [0, 1, 0], { secret: false }],
+      ],
+      [0],
+    ),
+  )('%s needs no change', async (_, places, network) => {
     const { lan } = twoHosts()
     const entry = pathToFileURL(`${buildRelease()}/dist/src/index.js`).href
     const dir = temporaryDirectory()

@@ -3,13 +3,14 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import { expectShown } from '../../repo/docs/outputs.js'
+import { casesInCi } from '../../tier.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 import type { UserShell } from './user-shell.js'
 
 /** Short sessions in which each command does its job, by the names of the commands that they show. */
 export const SESSIONS: Record<string, (shell: UserShell) => Promise<void>> = {
   demo: async shell => {
-    for (const name of ['vote', 'commit', 'byzantine'])
+    for (const name of casesInCi(['vote', 'commit', 'byzantine'], [2]))
       expect(await shell.json(`demo ${name}`)).toMatchObject({ held: true })
     await shell.run('demo --svg picture.svg')
     expect(readFileSync(join(shell.folder, 'picture.svg'), 'utf8')).toContain('--paper:')

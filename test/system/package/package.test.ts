@@ -130,7 +130,7 @@ describe.runIf(isRoot)('the installed package (root)', () => {
     expect(files).not.toContain('src')
   })
 
-  test('npx --no -- tutti demo ends with equal digests', () => {
+  test('npx --no -- tutti demo ends with equal digests', { tags: 'soak' }, () => {
     expect(runOnHost('npx', ['--no', '--', 'tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)
   })
 
