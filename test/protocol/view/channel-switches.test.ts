@@ -33,7 +33,7 @@ interface Sent {
 }
 
 /** The packets of one turn. */
-function write(messages: readonly Sent[], { isScarce = false, frame = FRAME, writesChecks = true } = {}): Uint8Array[] {
+function write(messages: readonly Sent[], { isScarce = false, frame = FRAME } = {}): Uint8Array[] {
   const outbox = new Outbox()
   const throttle = new Throttle(null)
   throttle.isBandwidthLimited = isScarce
@@ -44,7 +44,6 @@ function write(messages: readonly Sent[], { isScarce = false, frame = FRAME, wri
     { onClosed: () => {}, lastConsumed: () => FIRST_SEQ },
     new CausalStamp({ delivered: new Float64Array(1), deliveredCount: 0 }, 0),
   )
-  out.writesChecks = writesChecks
   for (const { channel, check, way, text } of messages) {
     const message = [
       Buffer.from(text, 'latin1'),
@@ -142,11 +141,10 @@ describe('messages on any channels', () => {
     expect(packets.slice(0, -1).filter(({ length }) => length < PACKET_BYTES)).toEqual([])
   })
 
-  test('cost seven bytes more in a packet for their check, unless a receiver cannot read it', () => {
+  test('cost seven bytes more in a packet for their check', () => {
     const plain = inTurn(10, 1, 20).map(each => ({ ...each, channel: 7 }))
     const checked = plain.map(each => ({ ...each, check: 9 }))
     expect(write(checked)[0].length).toBe(write(plain)[0].length + 7)
-    expect(write(checked, { writesChecks: false })).toEqual(write(plain))
   })
 })
 

@@ -5,7 +5,13 @@ import { examples, killExamples } from './example.js'
 afterEach(killExamples)
 
 /** These end by themselves, and a fatal error rejects a call that they await. */
-const SHORT_LIVED = ['large-file/send.mjs', 'requests/customer.mjs', 'transactions/shop.mjs', 'voting/quotes.mjs']
+const SHORT_LIVED = [
+  'consumer/publisher.mjs',
+  'large-file/send.mjs',
+  'requests/customer.mjs',
+  'transactions/shop.mjs',
+  'voting/quotes.mjs',
+]
 
 test('every example that keeps running exits when its member ends', () => {
   const members = filesIn('examples', /\.m?js$/).filter(path => /\bjoin\b.* from 'tutti'/.test(textOf(path)))
