@@ -229,7 +229,8 @@ describe('tutti pipe with real processes', () => {
     b.pause()
     const padding = 'x'.repeat(8_000)
     for (let i = 0; i < 1_500; i++) a.send(`${i} ${padding}`, String(i))
-    await a.first('blocked')
+    // An earlier 'blocked' can end again, because b still fills its own buffers.
+    await a.until(() => a.of('waiting').some(({ call }) => call === 'send'))
     a.kill('SIGTERM')
     expect(await a.ended).toBe(1)
     expect(a.stderr).toMatch(/ERR_TUTTI_LEAVE_TIMEOUT/)
