@@ -14,6 +14,7 @@ async function trio(own: JoinOptions = {}, servers = 3) {
   const start = async (name: string, options: JoinOptions = {}) =>
     (await sim.join('orders', { name, ...common, ...options })).on('message', () => {})
   const [a, b, c] = await Promise.all([start('a'), start('b'), start('c', own)])
+  await sim.runUntil(() => a.view.members.length === 3)
   const texts: string[] = []
   c.on('message', message => texts.push(message.text()))
 
