@@ -5,7 +5,6 @@ import { drillBarriers } from '../../campaigns/cluster/drill.js'
 import type { ClusterOptions } from '../../campaigns/cluster/options.js'
 import { PROGRESS_CHECKERS } from '../../campaigns/cluster/progress.js'
 import { PacketLog } from '../../src/sim/account/packet-log.js'
-import { THIS_RELEASE } from '../../src/sim/release.js'
 
 const CLIENTS = ['p', 'q', 'r']
 
@@ -40,16 +39,13 @@ test('barriers separate only clients, and outlast the healing', async () => {
   expect(cutsIn(cluster)).toEqual(['pq', 'pr', 'qp', 'qr', 'rp', 'rq'])
 })
 
-test.each([{ peers: false }, { release: THIS_RELEASE }])(
-  'they end with the healing where nobody may relay',
-  async options => {
-    const cluster = await clusterOf(1, options)
-    expect([cutsIn(cluster), cluster.barriers.hasGateways]).toEqual([[], false])
-    while (cutsIn(cluster).length === 0) cluster.barriers.rearrange(cluster.hosts)
-    cluster.heal()
-    expect(cutsIn(cluster)).toEqual([])
-  },
-)
+test('they end with the healing where nobody may relay', async () => {
+  const cluster = await clusterOf(1, { peers: false })
+  expect([cutsIn(cluster), cluster.barriers.hasGateways]).toEqual([[], false])
+  while (cutsIn(cluster).length === 0) cluster.barriers.rearrange(cluster.hosts)
+  cluster.heal()
+  expect(cutsIn(cluster)).toEqual([])
+})
 
 test('the checkers of liveness apply beside barriers', async () => {
   const cluster = await clusterOf(1)

@@ -6,7 +6,7 @@ import { STATUS } from '../../../src/protocol/byzantine/messages.js'
 import { MinimumRate } from '../../../src/protocol/byzantine/transport/minimum-rate.js'
 import { isSame } from '../../../src/wire/endpoints.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
-import { EVERY_CASE } from '../../tier.js'
+import { casesInCi, EVERY_CASE } from '../../tier.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 import { BYTES_PER_MS, flood, goodputAt, LINKS } from './flood.js'
 
@@ -26,7 +26,7 @@ describe('a member behind a slow port', { tags: 'slow' }, () => {
   ]
   if (EVERY_CASE) cases.push(['for several measurements of the floor, and primaries', { measureMs: 35_000 }, 0.8])
 
-  test.each(cases.slice(0, cases.length))('fills it with data: %s', async (_, changes, goodputMin, wireMax = 1.5) => {
+  test.each(casesInCi(cases, [0, 5]))('fills it with data: %s', async (_, changes, goodputMin, wireMax = 1.5) => {
     const figures = await simulateLinks({ ...base, ...changes })
     expect(figures.goodput).toBeGreaterThan(goodputMin)
     expect(figures.wireBytesPerByte).toBeLessThan(wireMax)
