@@ -25,8 +25,8 @@ describe.each([undefined, 3])('among ten members with votersMax %s', votersMax =
     'the sender keeps to the bottleneck in %s, with few reports',
     async name => {
       const runs = []
-      // Behind a policer, about one seed in four has much more traffic.
-      for (const seed of name === 'policer' ? [1, 2, 3] : [1]) runs.push(await play(name, seed))
+      // Behind a policer, about two seeds in five have much more traffic.
+      for (const seed of name === 'policer' ? [1, 2, 3, 4, 5] : [1]) runs.push(await play(name, seed))
       expect(median(runs.map(({ goodput }) => goodput))).toBeGreaterThan(0.75)
       expect(median(runs.map(({ wireBytesPerByte }) => wireBytesPerByte))).toBeLessThan(1.5)
       expect(median(runs.map(({ packets }) => packets!.controlPerData))).toBeLessThan(1.2)

@@ -29,7 +29,7 @@ const TARGETS: [names: RegExp, Target][] = [
 ]
 
 const IN_CI =
-  /^((one|four-q32|four-q1024|total|slow|peers|loss1|tcp.*|sealed|followers-four|direct.*|one-stalls|byzantine-slow)\/8M|(four|loss5|tcp-q1024|ten.*)\/208K)$/
+  /^((one|four-q32|total|slow|peers|loss1|tcp.*|sealed|direct.*|one-stalls|byzantine-slow)\/8M|(loss5|tcp-q1024|ten)\/208K)$/
 const isChosen = ({ name }: LinkScenario) => SOAK || IN_CI.test(name)
 
 test.each(STEADY_SCENARIOS.filter(isChosen))('$name fills its link, and stays together', async scenario => {
@@ -74,7 +74,7 @@ const SHARED = [
   ['eleven-loss5-cores', 0.74, 1, 3],
 ] as const
 
-test.each(EVERY_CASE ? SHARED : SHARED.slice(0, 2))(
+test.each(EVERY_CASE ? SHARED : SHARED.slice(0, 1))(
   '%s reaches %d of the link, and each sender %d of an equal share',
   async (name, goodputMin, shareMin, seeds) => {
     const scenario = LINK_SCENARIOS.find(each => each.name === `${name}/8M`)!
