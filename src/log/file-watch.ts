@@ -67,7 +67,10 @@ export class FileWatch {
       return this.#log.onLockLost(error)
     }
     const files = this.#log.files()
-    const other = files.length > 1 ? [files[this.#polls++ % (files.length - 1)]] : []
+    // A cleanup of all files shows in the segment of `header`, unless a checkpoint has replaced that meanwhile. The
+    // current segment may be younger than the cleanup, so this poll reads the checkpoint, which is the first file.
+    const isReplaced = !files.some(({ name }) => name === header.name)
+    const other = files.length > 1 ? [files[isReplaced ? 0 : this.#polls++ % (files.length - 1)]] : []
     for (const { name, bytes } of [files.at(-1)!, ...other]) await this.#check(name, bytes - 1, 1, () => true)
     // A write to a truncated file restores its size, and leaves zeros in place of the lost bytes.
     await this.#check(header.name, header.at, BLOCK_HEADER_BYTES, bytes => bytes.some(byte => byte !== 0))

@@ -104,6 +104,8 @@ describe.each(Object.entries(ALL_FORMS))('%s', (_, form) => {
   })
 
   test('cleanups at random times under load lose no write', async () => {
+    // A cleanup can take the file of a checkpoint that is being written.
+    allowWarnings('TUTTI_CHECKPOINT_FAILED')
     for (let seed = 1; seed <= (SOAK ? 30 : 2); seed++) {
       const random = new SeededRandom(seed)
       const hasState = form.dedicated === undefined
