@@ -9,7 +9,7 @@ import { groupTag } from './reference.js'
 
 test('every rank is in one section, whose head is its last rank', () => {
   for (let size = 1; size <= 200; size++) {
-    const topology = new Topology({ members: new Array(size), votersMax: 3 })
+    const topology = new Topology({ members: Array(size).fill({ voter: true }), votersMax: 3 })
     const sections = Array.from({ length: size }, (_, rank) => topology.sectionOf(rank))
     expect(sections.map((_, rank) => topology.headOf(rank))).toEqual(sections.map(each => sections.lastIndexOf(each)))
     expect(sections.map((_, rank) => topology.firstOf(rank))).toEqual(sections.map(each => sections.indexOf(each)))
