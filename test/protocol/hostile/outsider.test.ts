@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { FEATURES } from '../../../src/wire/features.js'
 import { encodeProfile } from '../../../src/wire/profile.js'
+import { RELEASE } from '../../../src/wire/release.js'
 import { Harness, type Member } from '../engine/harness.js'
 import { control, data, joined } from './forge.js'
 
@@ -87,7 +88,9 @@ test('a member without a quorum answers no request to join that is shorter than 
   const member = { name: 'd', incarnation: new Uint8Array(8), ...endpoint, packetBytes: 512 }
   const answers = (padding: Uint8Array) => {
     net.sent.length = 0
-    for (const bytes of control(GROUP, { join: { member, padding, profile: encodeProfile({ features: FEATURES }) } }))
+    for (const bytes of control(GROUP, {
+      join: { member, padding, profile: encodeProfile({ features: FEATURES, release: RELEASE }) },
+    }))
       a.arrive(bytes, endpoint)
     net.run(20)
     return net.sent.filter(({ to, isMulticast }) => to === 'd' && !isMulticast).map(({ is }) => is)
