@@ -4,7 +4,13 @@ import { LogReceiver } from '../../src/services/transfer/log-receiver.js'
 import { World } from '../setup/world.js'
 
 test('a joiner refuses a log that ends before its first view', async () => {
-  const journal = { persisted: new PersistentState(), provider: 'a1', onPartArrived: () => {}, takeMissing: () => 0 }
+  const journal = {
+    port: {},
+    persisted: new PersistentState(),
+    provider: 'a1',
+    onPartArrived: () => {},
+    takeMissing: () => 0,
+  }
   const transfer = new Promise((onCompleted, onError) => {
     const host = { journal, checkpoints: {}, request: () => {}, onCompleted, onError }
     new LogReceiver({ name: 'a', incarnation: 'a1' } as never, 30, host as never).inbox.add([[['end'], 5]])
