@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { fromHex } from '../../../src/wire/bytes.js'
+import { RELEASE } from '../../../src/wire/release.js'
 import { refinished } from '../../wire/reference.js'
 import type { Member } from '../engine/harness.js'
 import { Story } from '../scenarios/story.js'
@@ -26,7 +27,10 @@ describe('members that an invented lineage has lured away found their group agai
     const story = new Story()
     const members = story.group('a', 'b', 'c')
     const lineage = new Uint8Array(8)
-    for (const body of [{ hail: { lineage, canDecide: true, view: 1 } }, { invite: { nonce: 1, lineage } }]) {
+    for (const body of [
+      { hail: { lineage, canDecide: true, view: 1 } },
+      { invite: { nonce: 1, lineage, release: RELEASE } },
+    ]) {
       members[0].arrive(control('test', body)[0], OUTSIDER)
     }
     story.until(() => members.every(({ log }) => log.includes('merged lost')))
