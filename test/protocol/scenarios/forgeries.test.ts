@@ -3,6 +3,7 @@ import type { Endpoint } from '../../../src/base/types.js'
 import { hash32 } from '../../../src/wire/checksum.js'
 import { type ControlBody, encodeControl } from '../../../src/wire/control-codec.js'
 import { NO_RANK } from '../../../src/wire/header.js'
+import { RELEASE } from '../../../src/wire/release.js'
 import type { Member } from '../engine/harness.js'
 import { Story } from './story.js'
 
@@ -50,7 +51,7 @@ test('a group that an invented lineage has lured away founds itself again', { ta
   const lineage = new Uint8Array(8)
   const lure = () => {
     forge(members, { hail: { lineage, canDecide: true, view: 1 } }, NO_RANK)
-    forge(members, { invite: { nonce: 1, lineage, padding: new Uint8Array(400) } }, NO_RANK)
+    forge(members, { invite: { nonce: 1, lineage, padding: new Uint8Array(400), release: RELEASE } }, NO_RANK)
   }
   for (let i = 0; i < 10; i++) story.in(i * 20, lure)
   story.until(() => members.every(({ log }) => log.includes('merged lost')))
