@@ -1,9 +1,9 @@
 // What all commands accept and refuse. The placeholder of an option tells what kind of value it has.
 
-import type { Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, type Option } from 'commander'
 import { readAddress } from '../base/input/addresses.js'
 import { readPath } from '../base/input/paths.js'
-import { asBytes, asMs, asNumber } from '../base/input/quantities.js'
+import { asBytes, asMs, asNumber, withSizeAdvice, withTimeAdvice } from '../base/input/quantities.js'
 import { defaultLogDir, hasLogFiles } from './log-dirs.js'
 
 const PATHS = ['dir', 'file', 'files', 'out']
@@ -22,11 +22,19 @@ function acceptUnits(option: Option): void {
   const { parseArg, flags } = option
   const placeholder = placeholderOf(option)
   if (parseArg === undefined) return
-  const converting = (convert: (text: string) => string) =>
-    option.argParser((text, previous) => parseArg(convert(text.trim()), previous))
-  if (placeholder === 'ms') converting(text => plainDuration(text, 1))
-  else if (placeholder === 's' || placeholder === 'seconds') converting(text => plainDuration(text, 1_000))
-  else if (flags.includes('bytes') && placeholder !== 'rate') converting(text => text.split(',').map(asBytes).join())
+  const converting = (convert: (text: string) => string, withAdvice: (problem: string, text: string) => string) =>
+    option.argParser((text, previous) => {
+      try {
+        return parseArg(convert(text.trim()), previous)
+      } catch (error) {
+        throw error instanceof InvalidArgumentError ? new InvalidArgumentError(withAdvice(error.message, text)) : error
+      }
+    })
+  if (placeholder === 'ms') converting(text => plainDuration(text, 1), withTimeAdvice)
+  else if (placeholder === 's' || placeholder === 'seconds')
+    converting(text => plainDuration(text, 1_000), withTimeAdvice)
+  else if (flags.includes('bytes') && placeholder !== 'rate')
+    converting(text => text.split(',').map(asBytes).join(), withSizeAdvice)
 }
 
 function plainDuration(text: string, unitMs: number): string {

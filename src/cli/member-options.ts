@@ -121,14 +121,18 @@ export function listOf<T>(parse: (entries: readonly string[]) => T): (text: stri
   }
 }
 
-export function wholeNumber(text: string): number {
-  const value = asNumber(text)
-  if (typeof value === 'number' && Number.isInteger(value) && value >= 0) return value
-  throw new InvalidArgumentError('It must be a whole number.')
-}
+export const wholeNumber = (text: string): number => wholeOrRefused(text, 'It must be a whole number.')
 
 export const wholeOrInfinite = (text: string): number =>
-  text === 'Infinity' ? Number.POSITIVE_INFINITY : wholeNumber(text)
+  text === 'Infinity'
+    ? Number.POSITIVE_INFINITY
+    : wholeOrRefused(text, 'It must be a whole number, or Infinity for no limit.')
+
+function wholeOrRefused(text: string, problem: string): number {
+  const value = asNumber(text)
+  if (typeof value === 'number' && Number.isInteger(value) && value >= 0) return value
+  throw new InvalidArgumentError(problem)
+}
 
 export function serverCount(text: string): number {
   if (!namesHosts(text)) return wholeNumber(text)

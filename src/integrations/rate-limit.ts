@@ -3,7 +3,7 @@ import { inspect } from 'node:util'
 import type { Group, Replica, TuttiError } from 'tutti'
 import { isLost, optionError } from '../base/errors.js'
 import { refuseForeignGroup } from '../base/foreign-group.js'
-import { asMs } from '../base/input/quantities.js'
+import { asMs, withTimeAdvice } from '../base/input/quantities.js'
 import { hasCode, type ReportFailure, reporter, warnOfFailure } from '../recipes/reporter.js'
 import { RATE_LIMIT_PREFIX } from '../services/machines/adapters.js'
 import {
@@ -70,7 +70,8 @@ export class TuttiStore {
     // The value may be a string from an environment variable.
     const ms = Number(asMs(windowMs))
     if (!(ms >= 1) || Number.isNaN(new Date(Date.now() + ms).getTime())) {
-      this.#optionError = optionError(`windowMs must be a positive number of milliseconds, not ${inspect(windowMs)}`)
+      const problem = `windowMs must be a positive number of milliseconds, not ${inspect(windowMs)}`
+      this.#optionError = optionError(withTimeAdvice(problem, windowMs))
       throw this.#optionError
     }
     this.#optionError = undefined

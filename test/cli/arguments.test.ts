@@ -15,6 +15,9 @@ test.each([
   [serveCommand, '--message-bytes-max=1.5 kB', { messageBytesMax: 1_500 }],
   [serveCommand, '--failure-timeout-ms=3s', { failureTimeoutMs: 3_000 }],
   [serveCommand, '--failure-timeout-ms=3000', { failureTimeoutMs: 3_000 }],
+  [serveCommand, '--keep-ms=2w', { keepMs: 1_209_600_000 }],
+  [serveCommand, '--keep-ms=Infinity', { keepMs: Infinity }],
+  [serveCommand, '--keep-bytes=1TB', { keepBytes: 1e12 }],
   [serveCommand, '--http=:7476', { http: { host: '127.0.0.1', port: 7476 } }],
   [serveCommand, '--http=127.000.000.001:7476', { http: { host: '127.0.0.1', port: 7476 } }],
   [serveCommand, '--port=7475\r', { port: 7_475 }],
@@ -53,7 +56,10 @@ test.each([
   [['--servers', 'a,b,c'], 'Pass their hosts with --peers'],
   [['--log', '~ann/orders'], 'the shell has not expanded'],
   [['--message-bytes-max', '32'], '64'],
-  [['--failure-timeout-ms', '3MiB'], 'invalid'],
+  [['--failure-timeout-ms', '3MiB'], 'You can add a unit, as in 500ms'],
+  [['--keep-ms', '6M'], 'write 6min or 180d'],
+  [['--keep-ms', '-1'], 'or Infinity for no limit'],
+  [['--keep-bytes', 'lots'], 'You can add a unit, as in 64kB'],
 ])('%j is refused', async (flags, problem) => {
   const { code, stderr } = await runHere('serve', 'orders', '--interface', '127.0.0.1', ...flags)
   expect([code, stderr]).toEqual([2, expect.stringContaining(problem)])

@@ -26,6 +26,7 @@ test.each([
   ['', 'is empty. If there is no cursor yet, pass start'],
   [undefined, 'null is empty'],
   ['2026-06-16', 'is in the future'],
+  ['6M', 'write 6min or 180d'],
   ...['17', 17, '17-0a1b', 'yesterday', '2026-02-30', '2026-13-01', '25:00', '2026-06-01T', '1/6/2026'].map(text => [
     text,
     'must be a cursor',
@@ -36,6 +37,7 @@ test.each([
 
 test.each([
   ['sub orders a --from yesterday', '--from "yesterday" must be a cursor'],
+  ['pub orders a 1 --timeout 2M', 'write 2min or 60d'],
   ['serve orders --keep-ms soon', 'It must be a whole number'],
   ['serve orders --keep-bytes -1', 'It must be a whole number'],
   ['witness orders --keep-bytes 1GiB', '--keep-bytes needs --log'],

@@ -49,6 +49,8 @@ test('a map keeps a 64-bit integer, and `if` and `previous` match whatever `get`
   expect(map.get('last')).toEqual({ customer: { $integer: BigInt(ID) } })
   expect(map.lifetimeOf('last').ttl).toBeLessThanOrEqual(600_000)
   await exchange('{"op":"sync","timeoutMs":"30s"}')
+  for (const command of ['"op":"sync"', '"op":"request","topic":"a","data":1'])
+    expect(await exchange(`{${command},"timeoutMs":"6M"}`, 'error')).toContain('write 6min or 180d')
 
   const rounded = '{"op":"delete","key":"last","if":{"customer":1234567890123456800}}'
   expect(await exchange(rounded)).toContain('"deleted":false')

@@ -130,7 +130,7 @@ describe('the store', () => {
       store.init({ windowMs } as never)
       expect(store.increment(windowMs).resetTime).toEqual(new Date(1_500))
     }
-    for (const windowMs of ['1MB', 0, -1, Infinity, undefined])
+    for (const windowMs of ['1MB', '1M', 0, -1, Infinity, undefined])
       expect(() => store.init({ windowMs } as never)).toThrow('windowMs')
   })
 

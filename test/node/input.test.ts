@@ -1,4 +1,4 @@
-// Input that only a real member reads: paths, and the empty list of peers.
+// Input that only a real member reads: paths, the size of segments, and the empty list of peers.
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join as joinPath } from 'node:path'
@@ -89,6 +89,11 @@ describe('a path', () => {
   test.each(['./~/data', './$HOME', 'a/~/b', 'my data', 'price$', '$5', '100%'])('such as %j is accepted', path => {
     expect(readPath('log.dir', path)).toBe(path)
   })
+})
+
+test('a size of segments that cannot be read is refused', async () => {
+  const opening = openFileLog({ dir: joinPath(tmpdir(), 'tutti-never-created'), group: 'shop', segmentBytes: '1 meg' })
+  await expect(opening).rejects.toThrow("segmentBytes must be a number of bytes, not '1 meg'. You can add a unit")
 })
 
 test('an empty list of peers causes a warning that names the option', { tags: 'slow' }, async () => {

@@ -3,10 +3,10 @@
 
 const DECIMAL = String.raw`(\d+(?:\.\d*)?|\.\d+)`
 const NUMBER = new RegExp(`^(?:[+-]?${DECIMAL}|Infinity)$`)
-const DURATION = new RegExp(String.raw`^${DECIMAL}\s?(ms|s|sec|m|min|h|d)$`, 'i')
-const SIZE = new RegExp(String.raw`^${DECIMAL}\s?([kmg]i?)?b?$`, 'i')
+const DURATION = new RegExp(String.raw`^${DECIMAL}\s?(ms|s|sec|m|min|h|d|w)$`, 'i')
+const SIZE = new RegExp(String.raw`^${DECIMAL}\s?([kmgt]i?)?b?$`, 'i')
 const PERCENTAGE = new RegExp(String.raw`^${DECIMAL}\s?%$`)
-const RATE = new RegExp(String.raw`^${DECIMAL}\s?([kmg]i?)?(bytes?|bits?|b)?(/s|ps)?$`, 'i')
+const RATE = new RegExp(String.raw`^${DECIMAL}\s?([kmgt]i?)?(bytes?|bits?|b)?(/s|ps)?$`, 'i')
 
 const MS_OF_UNIT: Readonly<Record<string, number>> = {
   ms: 1,
@@ -16,7 +16,11 @@ const MS_OF_UNIT: Readonly<Record<string, number>> = {
   min: 60_000,
   h: 3_600_000,
   d: 86_400_000,
+  w: 604_800_000,
 }
+
+/** Grafana and Elasticsearch write months like this. Read as minutes, it would cut a retention short in silence. */
+const AMBIGUOUS_UNIT = 'M'
 
 /** Reads `'7475'`, `'0.5'` or `'Infinity'`. */
 export function asNumber<T>(value: T): number | T {
@@ -27,6 +31,7 @@ export function asNumber<T>(value: T): number | T {
 /** Reads a time such as `'3s'` or `'1.5 min'`, in milliseconds. Text without a unit is in milliseconds already. */
 export function asMs<T>(value: T): number | T {
   const [, number, unit] = partsOf(DURATION, value)
+  if (unit === AMBIGUOUS_UNIT) return value
   return number === undefined ? asNumber(value) : product(number, MS_OF_UNIT[unit!.toLowerCase()])
 }
 
@@ -61,6 +66,27 @@ export function rateAdvice(text: string): string {
   return `Write ${amount}B for bytes, or ${amount}bit for bits.`
 }
 
+/** If the value is text that `asMs` cannot read, adds a sentence to the problem that says what to write. */
+export function withTimeAdvice(problem: string, value: unknown): string {
+  if (typeof asMs(value) !== 'string') return problem
+  return followedBy(problem, monthsAdvice(value) ?? 'You can add a unit, as in 500ms, 30s, 5min, 12h, 7d or 2w.')
+}
+
+/** Like `withTimeAdvice`, for `asBytes`. */
+export function withSizeAdvice(problem: string, value: unknown): string {
+  if (typeof asBytes(value) !== 'string') return problem
+  return followedBy(problem, 'You can add a unit, as in 64kB, 32MiB, 10GB or 1TB.')
+}
+
+/** For a time such as `'6M'`: a sentence that says what to write. */
+export function monthsAdvice(value: unknown): string | undefined {
+  const [, number, unit] = partsOf(DURATION, value)
+  if (unit !== AMBIGUOUS_UNIT) return undefined
+  return `M could mean minutes or months, so write ${number}min or ${product(number!, 30)}d.`
+}
+
+const followedBy = (problem: string, advice: string): string => `${problem.replace(/\.$/, '')}. ${advice}`
+
 const NO_PARTS: readonly undefined[] = []
 
 const partsOf = (pattern: RegExp, value: unknown): readonly (string | undefined)[] =>
@@ -68,7 +94,7 @@ const partsOf = (pattern: RegExp, value: unknown): readonly (string | undefined)
 
 /** What a prefix such as `k` or `Mi` stands for. */
 const factorOf = (prefix: string): number =>
-  (prefix.length === 2 ? 1_024 : 1_000) ** (1 + 'kmg'.indexOf(prefix[0].toLowerCase()))
+  (prefix.length === 2 ? 1_024 : 1_000) ** (1 + 'kmgt'.indexOf(prefix[0].toLowerCase()))
 
 /** Rounds away the error of binary fractions, which would make 1.1 s into 1100.0000000000002 ms. */
 const product = (number: string, factor: number): number =>

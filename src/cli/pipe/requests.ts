@@ -1,6 +1,7 @@
 import type { TopicBus, TopicRequest } from 'tutti/bus'
 import { onAbort } from '../../base/async.js'
-import { asMs } from '../../base/input/quantities.js'
+import { optionError } from '../../base/errors.js'
+import { asMs, withTimeAdvice } from '../../base/input/quantities.js'
 import { plain, toJson } from '../values.js'
 import { openBus, type PipeBusFlags } from './bus.js'
 import type { CommandOutcome, Fields, Pipe, PipeExtension } from './extension.js'
@@ -83,8 +84,10 @@ async function ask({ group }: Pipe, fields: Fields, signal: AbortSignal): Promis
 }
 
 async function request(bus: TopicBus, fields: Fields, signal: AbortSignal): Promise<CommandOutcome> {
-  // `request` checks the value.
-  const timeoutMs = asMs(fields.timeoutMs) as number | undefined
+  // `request` checks all other values.
+  const timeoutMs = asMs(fields.timeoutMs) as number | string | undefined
+  if (typeof timeoutMs === 'string')
+    throw optionError(withTimeAdvice('`timeoutMs` must be a number of milliseconds above 0', timeoutMs))
   const reply = await bus.request(stringOf(fields, 'topic'), fields.data, { timeoutMs, signal })
   return { event: 'replied', data: plain(reply ?? null) }
 }

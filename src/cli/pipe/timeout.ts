@@ -1,5 +1,5 @@
 import { onAbort } from '../../base/async.js'
-import { asMs } from '../../base/input/quantities.js'
+import { asMs, withTimeAdvice } from '../../base/input/quantities.js'
 import type { CommandOutcome, Fields, PipeOperation } from './extension.js'
 import { badCommand } from './fields.js'
 
@@ -12,7 +12,7 @@ export const withTimeout =
 async function runLimited(run: PipeOperation, fields: Fields, signal: AbortSignal): Promise<CommandOutcome> {
   const timeoutMs = asMs(fields.timeoutMs)
   if (typeof timeoutMs !== 'number' || timeoutMs <= 0 || timeoutMs >= 2 ** 31)
-    throw badCommand('`timeoutMs` must be a number of milliseconds above 0 and below 2^31')
+    throw badCommand(withTimeAdvice('`timeoutMs` must be a number of milliseconds above 0 and below 2^31', timeoutMs))
   const limit = new AbortController()
   const abort = (): void => limit.abort()
   const timer = setTimeout(abort, timeoutMs)

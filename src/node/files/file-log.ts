@@ -1,6 +1,8 @@
 import { randomBytes } from 'node:crypto'
+import { optionError } from '../../base/errors.js'
 import { readPath } from '../../base/input/paths.js'
-import { asBytes } from '../../base/input/quantities.js'
+import { asBytes, withSizeAdvice } from '../../base/input/quantities.js'
+import { show } from '../../base/input/text.js'
 import type { LogPort } from '../../base/ports.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import { naming } from '../../log/disk.js'
@@ -33,6 +35,8 @@ export async function openFileLog(options: FileLogOptions): Promise<LogPort> {
   const { dir: given, sync = 'interval', ...settings } = options
   const dir = readPath('dir', given)
   const segmentBytes = asBytes(settings.segmentBytes)
+  if (typeof segmentBytes === 'string')
+    throw optionError(withSizeAdvice(`segmentBytes must be a number of bytes, not ${show(segmentBytes)}`, segmentBytes))
   const disk = await naming({ path: dir }, '', () => openDirectory(dir, true))
   try {
     await naming(disk, '', () => disk.access.protect(disk.path))

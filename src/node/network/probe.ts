@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import { isMainThread } from 'node:worker_threads'
 import { optionError, TuttiError } from '../../base/errors.js'
 import { readAddress } from '../../base/input/addresses.js'
-import { asMs, asNumber } from '../../base/input/quantities.js'
+import { asMs, asNumber, withTimeAdvice } from '../../base/input/quantities.js'
 import type { Endpoint } from '../../base/types.js'
 import { unknownKeyOf, unknownOption } from '../../base/unknown-options.js'
 import { awaitCheck } from '../addresses/interface-choice.js'
@@ -130,7 +130,7 @@ function checkProbeOptions(options: ProbeOptions): ProbeOptions {
   if (!Array.isArray(interfaces) || interfaces.some(each => typeof each !== 'string'))
     throw optionError('`interfaces` must be an array of names or addresses.')
   if (listenMs !== undefined && !(listenMs >= 0 && listenMs < 2 ** 31))
-    throw optionError(`\`listenMs\` must be a number from 0 to 2^31, not ${listenMs}.`)
+    throw optionError(withTimeAdvice(`\`listenMs\` must be a number from 0 to 2^31, not ${listenMs}.`, listenMs))
   checkUdpOptions({ address: address ?? GROUP, port: port ?? PORT })
   const named = options.interfaces?.map(each => readAddress('interfaces', each))
   return { interfaces: named, address, port, listenMs, progress }

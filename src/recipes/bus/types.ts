@@ -67,10 +67,11 @@ export interface SubscribeOptions {
 export interface HistoryOptions extends Pick<SubscribeOptions, 'signal'> {
   /**
    * Starts after a `cursor`, at the oldest message that the servers have ('start'), at this call ('now'), or at a time:
-   * a Date, or an age such as '1h'. The subscription then yields each durable message once and in order, and slows
-   * nobody down. It throws ERR_TUTTI_CURSOR rather than skip a message.
+   * an age such as '1h', a text such as '2026-12-31T14:30Z', a Date or a `Temporal.Instant`. The subscription then
+   * yields each durable message once and in order, and slows nobody down. It throws ERR_TUTTI_CURSOR rather than skip a
+   * message.
    */
-  readonly from: string | Date
+  readonly from: string | Date | { readonly epochMilliseconds: number }
   /** How many live messages may be unread before the reader returns to the log. Default: as many as fit into 16 MiB. */
   readonly highWaterMark?: number | undefined
 }

@@ -1,7 +1,9 @@
 import { type Group, TuttiError } from 'tutti'
-import { asMs } from '../../base/input/quantities.js'
+import { optionError } from '../../base/errors.js'
+import { asMs, withTimeAdvice } from '../../base/input/quantities.js'
+import { show } from '../../base/input/text.js'
 import type { Lifetime } from '../../services/machines/map.js'
-import { checkFlag, wrongOption } from '../arguments.js'
+import { checkFlag } from '../arguments.js'
 
 export interface MapOptions {
   /** Ends the wait with ERR_TUTTI_ABORTED. A change that is already on its way may still be applied. */
@@ -45,7 +47,7 @@ export function lifetimeOf(group: Group, options: WriteOptions, isUpdate = false
   const { ephemeral } = options
   const ttl = asMs(options.ttl)
   if (ttl !== undefined && !(typeof ttl === 'number' && ttl > 0 && ttl <= Number.MAX_SAFE_INTEGER))
-    throw wrongOption('ttl', 'a number of milliseconds above 0', ttl)
+    throw optionError(withTimeAdvice(`ttl must be a number of milliseconds above 0, not ${show(options.ttl)}`, ttl))
   checkFlag('ephemeral', ephemeral)
   const setsOwner = ephemeral === true || (ephemeral === false && isUpdate && group.internals.hasLocks)
   if (ttl === undefined && !setsOwner) return undefined

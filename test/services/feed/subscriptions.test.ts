@@ -57,6 +57,20 @@ describe('a subscription with `from`', () => {
     expect(readers.map(({ numbers }) => numbers)).toEqual([range(61, 121), range(61, 121), range(1, 121), [121]])
   })
 
+  test('starts at a time that is a Date, a Temporal.Instant or a text', async () => {
+    const world = await new FeedWorld().begin('a')
+    await world.publish(2)
+    await world.run(3_000)
+    const date = new Date(world.groups.a.internals.clock.timeOfDay())
+    await world.publish(2)
+    const instant = date.toTemporalInstant()
+    const zoned = instant.toZonedDateTimeISO('Asia/Kolkata')
+    const starts = [date, instant, zoned, date.toISOString(), zoned.toString({ timeZoneName: 'never' })]
+    const readers = starts.map(from => read(world.bus.subscribe('line.*', { from })))
+    await world.run(500)
+    expect(readers.map(({ numbers }) => numbers)).toEqual(starts.map(() => [3, 4]))
+  })
+
   test('starts after a view without messages, at a member that has read before', async () => {
     const world = await new FeedWorld().begin()
     const bus = await world.client('x')
@@ -222,8 +236,17 @@ describe('a subscription with `from`', () => {
     const bus = new TopicBus(await world.until(world.spawn('a')))
     const refusalOf = options => () => bus.subscribe('line.*', options)
     for (const from of [undefined, null, '']) expect(refusalOf({ from })).toThrow("write `cursor || 'start'`")
-    for (const from of ['12', '12-abc', 'yesterday', '-1h', 5, new Date(Number.NaN)])
-      expect(refusalOf({ from })).toThrow("from must be a cursor, 'start', 'now', an age such as '1h', or a Date")
+    for (const from of [
+      '12',
+      '12-abc',
+      'yesterday',
+      '-1h',
+      5,
+      new Date(Number.NaN),
+      '2026-02-30',
+      Temporal.Now.plainDateISO(),
+    ])
+      expect(refusalOf({ from })).toThrow("from must be a cursor, 'start', 'now', an age such as '1h', a time such as")
     expect(refusalOf({ from: 'start', overflow: 'latest' })).toThrow('omit `overflow` and `missed`')
     expect(refusalOf({ from: 'start', missed() {} })).toThrow('omit `overflow` and `missed`')
     expect(refusalOf({ from: ' 12-0000abcd\n' })).toThrow('`from` needs logs')

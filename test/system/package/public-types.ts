@@ -144,3 +144,8 @@ export async function topics(group: Group): Promise<void> {
   untyped.subscribe('any', (data: number) => data)
   for await (const { data } of untyped.subscribe('any.*')) expectTypeOf(data).toBeUnknown()
 }
+
+/** The declarations take a `Temporal.Instant` without naming it, so they need no such `lib`. */
+export function resume(bus: TopicBus, instant: { readonly epochMilliseconds: number }): void {
+  expectTypeOf(bus.subscribe('orders.>', { from: instant }).cursor).toEqualTypeOf<string | undefined>()
+}
