@@ -20,10 +20,18 @@ const group = await join('orders', {
 })
 const orders = new TopicBus(group).subscribe('orders.>', { from: saved?.cursor ?? 'start' })
 
+// The last order's cursor expires if no order follows. The subscription's cursor moves on with the other messages.
+let isHandling = false
+using _timer = setInterval(() => {
+  if (!isHandling && orders.cursor) setCursor.run(orders.cursor)
+}, 10_000)
+
 for await (const { topic, data, cursor } of orders) {
+  isHandling = true
   db.exec('BEGIN') // the order and its cursor are stored together, or not at all
   addOrder.run(topic, JSON.stringify(data))
   setCursor.run(cursor)
   db.exec('COMMIT')
   console.log('stored', topic, data)
+  isHandling = false
 }
