@@ -5,7 +5,6 @@ import { type Reader, traceBody } from '../../base/reader.js'
 import { cursorOf, suffixOf } from '../../services/feed/cursor.js'
 import type { Entry } from '../../services/feed/messages.js'
 import type { Tailer, TailerOrigin } from '../../services/feed/tailer.js'
-import { TopicCache } from '../../services/machines/topic-cache.js'
 import { ValueReader } from '../../services/msgpack/reader.js'
 import { checkOrigin } from './origin.js'
 import type { CursorMessage, CursorSubscription, HistoryOptions } from './types.js'
@@ -28,7 +27,6 @@ export class LogSubscription implements CursorSubscription, Reader {
   readonly #pattern: string
   readonly #origin: TailerOrigin
   readonly #tailMax: number | undefined
-  readonly #topics = new TopicCache((topic, head) => ({ topic: topic as string, head }))
   /** Resolves when it is open or closed. */
   readonly #opening = Promise.withResolvers<void>()
   readonly #cleanups: (() => void)[]
@@ -143,7 +141,7 @@ export class LogSubscription implements CursorSubscription, Reader {
     const { channel, tailer } = this.#open
     try {
       for (let entry = tailer.shift(); entry !== undefined; entry = tailer.shift()) {
-        const value = this.#messageOf(entry)
+        const value = this.#messageOf(entry, tailer)
         this.progress++
         if (value !== undefined) return { done: false, value }
         channel.countMalformed()
@@ -157,12 +155,12 @@ export class LogSubscription implements CursorSubscription, Reader {
   }
 
   /** Undefined if the message is malformed. */
-  #messageOf({ tag, index, source, bytes, start, end }: Entry): CursorMessage | undefined {
+  #messageOf({ tag, index, source, bytes, start, end }: Entry, { selector }: Tailer): CursorMessage | undefined {
     if (tag !== this.#suffix.tag) this.#suffix = { tag, text: suffixOf(tag) }
     try {
-      const { topic, head } = this.#topics.of(bytes, start, end - start)
+      const { topic, head } = selector.topicOf(bytes, start, end - start)
       const data = new ValueReader(bytes, 'buffer', start + head.length, end).readAll()
-      return { topic, data, from: source.from, retained: false, cursor: index + this.#suffix.text }
+      return { topic: topic as string, data, from: source.from, retained: false, cursor: index + this.#suffix.text }
     } catch {
       return undefined
     }

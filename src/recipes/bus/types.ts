@@ -72,7 +72,10 @@ export interface HistoryOptions extends Pick<SubscribeOptions, 'signal'> {
    * message.
    */
   readonly from: string | Date | { readonly epochMilliseconds: number }
-  /** How many live messages may be unread before the reader returns to the log. Default: as many as fit into 16 MiB. */
+  /**
+   * How many live messages may be unread before the reader returns to the log. Default: as many as fit into the 16 MiB
+   * that the subscriptions of a bus share.
+   */
   readonly highWaterMark?: number | undefined
 }
 

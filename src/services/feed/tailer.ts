@@ -7,17 +7,15 @@
 // docs/internals/feed.md has the rules.
 
 import type { Position } from '../../base/archive.js'
-import type { Delivery } from '../../base/delivery.js'
 import type { ClockPort } from '../../base/ports.js'
-import { Fifo } from '../../runtime/fifo.js'
-import type { PageQuery } from './client.js'
 import type { Entry, Selection, Start } from './messages.js'
-import type { Page } from './page.js'
-import { Selector } from './selector.js'
-import { Tail } from './tail.js'
+import { PAGES_AHEAD, type PageHolder, PageQueue, type PageStore, type Slice } from './page-queue.js'
+import type { PageReader, Pager, TailerHole } from './pager.js'
+import { EVERYTHING, type Selector } from './selector.js'
+import type { Tail, TailPlace, TailReader } from './tail.js'
 
-/** The next page travels while the reader takes this one. */
-const PAGES_MAX = 2
+/** A tailer takes the pages that others have fetched until it has this many. So it can lag, and still share them. */
+const PAGES_MAX = 8
 
 /** Where a tailer begins: after a position or a token, at the oldest message, at its opening, or at a time. */
 export type TailerOrigin =
@@ -33,62 +31,66 @@ export interface TokenPosition extends Position {
   readonly token: number
 }
 
-export interface TailerHost {
-  readonly clock: Pick<ClockPort, 'now' | 'timeOfDay'>
-  /** The last position that this member has delivered in its stint, and the last one that is known to be durable. */
-  readonly delivered: TokenPosition | undefined
-  readonly durable: TokenPosition | undefined
-  /** See `FeedClient.fetch`. */
-  fetch(query: PageQuery): Promise<Page | undefined>
-  nextTurn(): Promise<void>
-  onClosed(tailer: Tailer): void
+/** What the tailers of a bus share. */
+export interface Commons {
+  readonly host: { readonly clock: Pick<ClockPort, 'now' | 'timeOfDay'>; readonly durable: Position | undefined }
+  readonly selector: Selector
+  readonly store: PageStore
+  readonly pager: Pager
+  /** Calls the tailer's `onDurable` once. */
+  awaitDurable(tailer: Tailer): void
+  onEnded(tailer: Tailer): void
 }
 
 /** Reads the durable messages of a selection from some position on, each once, and holds up no sender. */
-export class Tailer {
-  readonly #host: TailerHost
-  readonly #selection: Selection
-  readonly #selector: Selector
+export class Tailer implements TailReader, PageReader, PageHolder {
+  readonly selection: Selection
+  readonly pattern: string
+  readonly selector: Selector
+  readonly #commons: Commons
   readonly #tailMax: number
   readonly #openedAtMs: number
   #origin: TailerOrigin
   /** The tailer begins no later than after this token. */
   #tokenMax: number
-  /** The selected messages up to here have been taken. Undefined until a server has found the origin. */
-  #position: Position | undefined
-  readonly #pages = new Fifo<Page>()
-  /** The end of the last page, or else the position. */
-  #readTo: Position | undefined
+  readonly #pages: PageQueue
+  /** It fetches until it has this many pages. After it has lost messages, it fetches only what the reader asks for. */
+  #pagesAhead = PAGES_AHEAD
+  /** It has lost messages, and the reader has not come back since. */
+  #isStalled = false
+  #isAsking = false
   /** Undefined between stints. */
-  #tail: Tail | undefined
-  /** The tail of the stint in which a server has confirmed that `#readTo` is part of the group's history. */
-  #confirmed: Tail | undefined
-  #isFetching = false
+  #place: TailPlace | undefined
+  /** Whether a server has confirmed in this stint that the end of the pages is part of the group's history. */
+  #isConfirmed = false
+  #isLive = false
   /** No further message arrives. The error follows the last one. */
   #end: { readonly error?: unknown } | undefined
   #change: PromiseWithResolvers<void> | undefined
 
-  /** @param tailMax  the number of live messages that it keeps, if they fit into 16 MiB */
-  constructor(host: TailerHost, selection: Selection, origin: TailerOrigin, tailMax = Number.POSITIVE_INFINITY) {
+  /** It begins with `onStint`. */
+  constructor(commons: Commons, selection: Selection, origin: TailerOrigin, tailMax: number) {
+    const { clock } = commons.host
     const isObject = typeof origin === 'object'
-    this.#host = host
-    this.#selection = selection
-    this.#selector = new Selector(selection)
+    this.selection = selection
+    this.pattern = selection.bus?.pattern ?? EVERYTHING
+    this.selector = commons.selector
+    this.#commons = commons
+    this.#pages = new PageQueue(commons.store, this)
     this.#tailMax = tailMax
-    this.#openedAtMs = host.clock.now()
-    this.#origin = isObject && 'timeOfDayMs' in origin && origin.timeOfDayMs >= host.clock.timeOfDay() ? 'now' : origin
+    this.#openedAtMs = clock.now()
+    this.#origin = isObject && 'timeOfDayMs' in origin && origin.timeOfDayMs >= clock.timeOfDay() ? 'now' : origin
     this.#tokenMax = isObject && 'token' in origin ? origin.token : Number.POSITIVE_INFINITY
-    if (isObject && 'tag' in origin) this.#position = this.#readTo = origin
-    this.onStint(host.delivered)
+    if (isObject && 'tag' in origin) this.#pages.pass(origin)
   }
 
-  get selection(): Selection {
-    return this.#selection
-  }
-
-  /** Also passes the messages that are not selected, so it does not expire while the selection is quiet. */
+  /**
+   * The selected messages up to here have been taken. Undefined until a server has found the origin.
+   * It also passes the messages that are not selected, so it does not expire while the selection is quiet.
+   */
   get position(): Position | undefined {
-    return this.#position
+    this.#advance()
+    return this.#pages.position
   }
 
   /** Whether the reader has taken every message that is known to be durable, including all before this stint. */
@@ -101,9 +103,14 @@ export class Tailer {
     return this.#isLive
   }
 
+  /** Whether the last call of `shift` has found nothing. */
+  get isAsking(): boolean {
+    return this.#isAsking
+  }
+
   /** Whether a selected message has arrived and has not been taken. It may not be durable yet. */
   get hasUntaken(): boolean {
-    return this.#pages.size > 0 || (this.#isLive && this.#tail!.first !== undefined)
+    return this.#pages.size > 0 || (this.#isLive && this.#place!.size > 0)
   }
 
   /** Whether `shift` will return no further message. */
@@ -116,158 +123,163 @@ export class Tailer {
    * @throws TuttiError  after the last message, if the next ones cannot be read
    */
   shift(): Entry | undefined {
-    const page = this.#pages.first
-    const entry = page === undefined ? this.#shiftLive() : page.entries.shift()
-    if (entry === undefined) return undefined
-    this.#position = entry
-    if (page === undefined || page.entries.size === 0) {
-      this.#advance()
-      this.#fetchIfDue()
-    }
+    const wasStalled = this.#isStalled
+    this.#isStalled = this.#isAsking = false
+    const entry = this.#pages.size > 0 ? this.#pages.shift() : this.#shiftLive()
+    this.#isAsking = entry === undefined
+    if (wasStalled || this.#isAsking) this.#update()
     return entry
   }
 
-  /** Resolves when `shift` or a getter may have another result. */
+  /** After `shift` has found nothing, resolves when it may find more, or when the tailer may be current or ended. */
   changed(): Promise<void> {
     this.#change ??= Promise.withResolvers()
     return this.#change.promise
   }
 
-  /** The durable messages that have arrived can still be taken. */
+  /** Its pages can still be taken. */
   end(error?: unknown): void {
     if (this.#end !== undefined) return
-    this.onStint(undefined)
+    this.#advance()
+    this.#place?.close()
+    this.#leaveStint()
     this.#end = error === undefined ? {} : { error }
-    this.#host.onClosed(this)
+    this.#commons.onEnded(this)
+    this.wake()
   }
 
-  /** Like `end`, but discards those messages. The position stays. */
+  /** Like `end`, but discards the pages. The position stays. */
   close(): void {
     this.end()
     this.#end = {}
-    this.#pages.takeAll()
+    this.#pages.truncate(0)
   }
 
-  /** @param after  see `Tail.add` */
-  onDelivery(delivery: Delivery, tag: number, after: number): void {
-    this.#tail?.add(delivery, tag, after)
-  }
-
-  /** The live messages have a gap. They continue after that position, or else in a later stint. */
-  onStint(mark: TokenPosition | undefined): void {
-    this.#advance()
-    if (this.#isLive) this.#saveTail()
+  /** The live messages have a gap. They continue in that tail after that position, or else in a later stint. */
+  onStint(tail: Tail | undefined, mark: TokenPosition | undefined): void {
+    const { durable } = this.#commons.host
+    // The durable part of the old tail becomes a page. The old place stays open, so that the strand keeps that part.
+    if (this.#isLive && durable !== undefined && durable.index > this.#pages.readTo!.index)
+      this.#pages.push(this.#place!.sliceTo(durable))
+    this.#leaveStint()
     // A restart may give the token of the opening to a later message. A time is never too late.
     if (mark === undefined && this.#origin === 'now') this.#origin = { ageMs: 0 }
     this.#tokenMax = Math.min(this.#tokenMax, mark?.token ?? Number.POSITIVE_INFINITY)
-    this.#tail = mark && new Tail(this.#selector, mark.index, this.#tailMax)
-    this.#wake()
+    this.#place = tail?.open(this, mark!.index, this.#tailMax)
+    this.#update()
+    this.wake()
   }
 
-  /** Messages have arrived, or have become durable. */
-  onProgress(): void {
-    this.#advance()
-    this.#fetchIfDue()
-    this.#wake()
+  onTailChanged(): void {
+    if (!this.#isLive) return
+    if (this.#pages.readTo!.index < this.#place!.after) this.#onLoss()
+    else this.#update()
+  }
+
+  onDurable(): void {
+    this.#update()
+    if (this.#isLive && this.#hasDurable) this.wake()
+  }
+
+  onPage(slice: Slice): void {
+    // The token is durable now. The tailer needs it again if it loses this page before it has a position.
+    if (this.#origin === 'now') this.#origin = { token: this.#tokenMax }
+    this.#pages.push(slice)
+    this.#isConfirmed = true
+    this.#update()
+  }
+
+  onPageTaken(isWhole: boolean): void {
+    if (isWhole) this.#pagesAhead = PAGES_AHEAD
+    this.#update()
+  }
+
+  onPagesCut(): void {
+    this.#commons.pager.forget(this)
+    this.#isConfirmed &&= this.#pages.readTo !== undefined
+    this.#onLoss()
+  }
+
+  wake(): void {
+    this.#change?.resolve()
+    this.#change = undefined
   }
 
   #shiftLive(): Entry | undefined {
     if (this.#end?.error !== undefined) throw this.#end.error
     if (!this.#isLive || !this.#hasDurable) return undefined
-    const entry = this.#tail!.shift()
-    this.#readTo = entry
+    const entry = this.#place!.shift()
+    this.#pages.pass(entry)
     return entry
   }
 
-  /** Moves the position as far as it can go without passing an untaken message. It follows every change. */
-  #advance(): void {
-    while (this.#pages.first?.entries.size === 0) this.#position = this.#pages.shift()!.end
-    if (!this.#isLive) return
-    const tail = this.#tail!
-    while (tail.first !== undefined && tail.first.index <= this.#readTo!.index) tail.shift()
-    const { durable } = this.#host
-    if (this.#pages.size === 0 && durable !== undefined && durable.index > this.#readTo!.index && !this.#hasDurable)
-      this.#position = this.#readTo = durable
-  }
-
-  /** A page that is under way would repeat what is taken from the tail meanwhile. */
-  get #isLive(): boolean {
-    const tail = this.#tail
-    return tail !== undefined && tail === this.#confirmed && !this.#isFetching && this.#readTo!.index >= tail.after
-  }
-
   get #hasDurable(): boolean {
-    const { first } = this.#tail!
-    return first !== undefined && first.index <= (this.#host.durable?.index ?? 0)
+    const { first } = this.#place!
+    return first !== undefined && first.index <= (this.#commons.host.durable?.index ?? 0)
   }
 
-  /** Turns the durable part of the tail into a page. */
-  #saveTail(): void {
-    const { durable } = this.#host
-    if (durable === undefined || durable.index <= this.#readTo!.index) return
-    const entries = new Fifo<Entry>()
-    while (this.#hasDurable) entries.push(this.#tail!.shift())
-    this.#pages.push({ entries, end: durable })
-    this.#readTo = durable
+  #leaveStint(): void {
+    this.#place = undefined
+    this.#isConfirmed = this.#isLive = false
+    this.#commons.pager.forget(this)
+  }
+
+  /** Pages that it fetched ahead would probably be lost again. */
+  #onLoss(): void {
+    this.#isStalled = !this.#isAsking
+    this.#pagesAhead = 0
+    this.#update()
+  }
+
+  /** Moves the position past the messages of other selections. An idle tailer does that only when it matters. */
+  #advance(): void {
+    const { durable } = this.#commons.host
+    if (!this.#isLive || this.#pages.size > 0 || durable === undefined || this.#hasDurable) return
+    if (durable.index > this.#pages.position!.index) this.#pages.pass(durable)
+  }
+
+  /** Decides where the next messages come from, and arranges to hear of them. It follows every change. */
+  #update(): void {
+    const place = this.#place
+    if (place === undefined) return
+    const { readTo } = this.#pages
+    this.#isLive = this.#isConfirmed && readTo!.index >= place.after
+    if (!this.#isLive) return this.#fillHole(place, readTo)
+    place.skip(readTo!.index)
     this.#advance()
+    if (this.#isAsking && place.size > 0) this.#commons.awaitDurable(this)
   }
 
-  #fetchIfDue(): void {
-    if (this.#isFetching || this.#end !== undefined || this.#isLive || this.#pages.size >= PAGES_MAX) return
-    const { durable } = this.#host
-    if (durable === undefined || this.#tail === undefined) return
+  #fillHole({ began }: TailPlace, readTo: Position | undefined): void {
+    const { pager, host } = this.#commons
+    const { size } = this.#pages
+    if (this.#isStalled || size >= PAGES_MAX || pager.isWaiting(this)) return
+    const hole = readTo === undefined ? this.#holeAtOrigin(began) : holeAfter(readTo, this.#isConfirmed)
+    pager.offer(this, hole)
+    if (size >= this.#pagesAhead && (size > 0 || !this.#isAsking)) return
     // An origin lies no later than the beginning of the tail, and a position must be durable.
-    const isDue =
-      this.#readTo === undefined
-        ? durable.index >= this.#tail.began
-        : this.#confirmed !== this.#tail || durable.index > this.#readTo.index
-    if (isDue) void this.#fetch(this.#tail)
+    const indexMin = readTo === undefined ? began : this.#isConfirmed ? readTo.index + 1 : 0
+    if (host.durable !== undefined && host.durable.index >= indexMin) pager.demand(this, hole)
+    else this.#commons.awaitDurable(this)
   }
 
-  /**
-   * The page may overlap the tail, and must be allowed to. A full tail moves on while the page is on its way, so a
-   * request for the hole alone would leave a new hole each time.
-   */
-  async #fetch(tail: Tail): Promise<void> {
-    const isWanted = (): boolean => tail === this.#tail
-    const known = this.#readTo
-    let durable = this.#host.durable!
-    const upTo = (): number => {
-      durable = this.#host.durable!
-      return durable.index
-    }
-    this.#isFetching = true
-    try {
-      const query = { selection: this.#selection, start: () => this.#start(), upTo, isWanted }
-      const page = await this.#host.fetch(query)
-      if (page !== undefined && isWanted()) {
-        const { entries, end } = page
-        this.#readTo = end.index === known?.index ? known : end.index === durable.index ? durable : end
-        this.#pages.push({ entries, end: this.#readTo })
-        this.#confirmed = tail
-      }
-    } catch (error) {
-      this.end(error)
-    }
-    this.#isFetching = false
-    this.#advance()
-    this.#fetchIfDue()
-    // The request leaves at the end of the turn. A reader that ran first would keep the server idle meanwhile.
-    if (this.#isFetching) await this.#host.nextTurn()
-    this.#wake()
-  }
-
-  #start(): Start {
+  #holeAtOrigin(began: number): TailerHole {
     const [origin, token] = [this.#origin, this.#tokenMax]
-    if (this.#readTo !== undefined) return ['after', this.#readTo.tag, this.#readTo.index]
-    if (origin === 'start') return ['oldest', 0]
-    if (origin !== 'now' && 'timeOfDayMs' in origin) return ['time', origin.timeOfDayMs, token]
-    if (origin === 'now' || !('ageMs' in origin)) return ['token', token]
-    return ['age', origin.ageMs + this.#host.clock.now() - this.#openedAtMs, token]
-  }
-
-  #wake(): void {
-    this.#change?.resolve()
-    this.#change = undefined
+    if (origin === 'start') return holeAt(['oldest', 0])
+    if (origin === 'now') return { index: began, isConfirmed: true, key: `now ${began}`, start: () => ['token', token] }
+    if ('timeOfDayMs' in origin) return holeAt(['time', origin.timeOfDayMs, token])
+    if (!('ageMs' in origin)) return holeAt(['token', token])
+    const { clock } = this.#commons.host
+    const atMs = this.#openedAtMs - origin.ageMs
+    return { key: `age ${atMs} ${token}`, start: () => ['age', clock.now() - atMs, token] }
   }
 }
+
+const holeAt = (start: Start): TailerHole => ({ key: start.join(' '), start: () => start })
+
+const holeAfter = (position: Position, isConfirmed: boolean): TailerHole => ({
+  index: position.index,
+  position,
+  isConfirmed,
+  ...holeAt(['after', position.tag, position.index]),
+})
