@@ -245,6 +245,7 @@ export type {
   FaultyEvent,
   GroupState,
   Health,
+  HistoryState,
   HistoryStats,
   Member,
   MemberChange,

@@ -25,6 +25,7 @@ import { NodeClock } from './node/process/node-clock.js'
 import { NodeRandom } from './node/process/node-random.js'
 import type { ByzantineBackupOptions, ByzantineInspectOptions } from './runtime/byzantine-backup-options.js'
 import { checkRestoreOptions, type RestoreOptions } from './runtime/restore-options.js'
+import { isSelectable } from './services/feed/readable.js'
 
 checkNodeVersion()
 
@@ -87,22 +88,34 @@ export async function setLogAside(dir: string): Promise<string> {
   return withDisk(await lockExisting(dir), disk => setAside(disk, folder))
 }
 
+export interface BackupOptions {
+  /** False leaves out the old messages that only subscriptions with `from` need. Default: true. */
+  readonly history?: boolean | undefined
+}
+
 /**
  * Copies the log of a stopped member to a new file. The log does not change.
  *
- * @param byzantine  required for the log of a Byzantine group
+ * @param options  the log of a Byzantine group requires `ByzantineBackupOptions`
  * @throws TuttiError  ERR_TUTTI_LOG_LOCKED while a member uses the log, ERR_TUTTI_LOG_CORRUPT if it is damaged or was
  *   altered
  */
-export async function backupLog(dir: string, file: string, byzantine?: ByzantineBackupOptions): Promise<BackupSummary> {
+export async function backupLog(
+  dir: string,
+  file: string,
+  options: BackupOptions | ByzantineBackupOptions = {},
+): Promise<BackupSummary> {
   file = readPath('file', file)
+  const isByzantine = Object.keys(options ?? { members: null }).some(key => key !== 'history')
+  const { history = true } = isByzantine ? {} : (options as BackupOptions)
+  if (typeof history !== 'boolean') throw optionError(`history must be true or false, not a ${typeof history}`)
   // No member can use a log on a read-only mount, such as a snapshot of a volume.
   const disk = await lockExisting(dir).catch(error =>
     error.cause?.code === 'EROFS' ? openExisting(dir) : Promise.reject(error),
   )
   return withDisk(disk, async () => {
-    if (byzantine !== undefined) return backupByzantineLog(disk, file, byzantine)
-    return writeBackupFile(file, copyStoppedLog(disk, new NodeClock().timeOfDay()))
+    if (isByzantine) return backupByzantineLog(disk, file, options as ByzantineBackupOptions)
+    return writeBackupFile(file, copyStoppedLog(disk, new NodeClock().timeOfDay(), history ? isSelectable : null))
   })
 }
 

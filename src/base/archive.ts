@@ -33,13 +33,35 @@ export type ArchiveEntry =
       readonly last: number
     }
 
-/** About 1 MiB of a history: the messages after the index `after` and up to `last`, with their views and times. */
+/**
+ * About 1 MiB of a history: the messages after the index `after` and up to `last`, with their views and times. It may
+ * lack messages that nobody can read.
+ */
 export interface Passage {
   readonly after: number
   readonly last: number
   /** The view at its beginning. */
   readonly first: ArchivedView
+  /** The time marks before its beginning that still matter (log/archive/times.ts). */
+  readonly times: readonly TimeMark[]
   readonly entries: readonly ArchiveEntry[]
+}
+
+/** A passage in memory of its own, and in the form in which it is stored and sent. */
+export interface Excerpt extends Omit<Passage, 'entries'> {
+  readonly records: readonly { readonly type: number; readonly body: Uint8Array }[]
+}
+
+/** Whether anybody can read a message of the record with that body. */
+export type IsReadable = (messages: Uint8Array) => boolean
+
+/** Why a history does not reach further back. `lost`: no server has the earlier messages. */
+export const CAUSES = ['age', 'size', 'full', 'lost'] as const
+export type Cause = (typeof CAUSES)[number]
+
+export interface Limits {
+  readonly keepMs: number
+  readonly bytesMax: number
 }
 
 /** How far back the history of a log reaches. */
@@ -50,6 +72,8 @@ export interface Extent {
   readonly sinceMs: number | undefined
   /** The size of the files that stay only for the history. */
   readonly keptBytes: number
+  /** Undefined if the log begins with the first message, or lacks a part of its retention. */
+  readonly cause: Cause | undefined
 }
 
 /** Why a history has become shorter than `keepMs`. */
@@ -63,6 +87,7 @@ export interface Retention {
   readonly keepMs: number
   /** Undefined: the default, which depends on the volume. */
   readonly keepBytes: number | undefined
+  readonly isReadable: IsReadable
   timeOfDay(): number
   onShortened(shortening: Shortening): void
 }
@@ -74,11 +99,13 @@ export interface Retention {
 export interface LogArchive {
   /** Undefined while the log has no view. */
   readonly extent: Extent | undefined
-  /** Resolves when `extent` includes the files of earlier runs. It has the size up to which files are kept. */
-  opened(): Promise<{ readonly bytesMax: number }>
+  /** Resolves when `extent` includes the files of earlier runs. */
+  opened(): Promise<Limits>
   has(position: Position): Promise<boolean>
+  /** The last view that began no later than after that message. */
+  viewAt(index: number): Promise<AgreedView | undefined>
   /** An index up to which all messages are older than that time. Undefined if a newer message may be gone. */
-  indexAtTime(ms: number): Promise<number | undefined>
+  indexAtTime(ms: number, nowMs: number): Promise<number | undefined>
   /** The index up to which no message has a higher token. Undefined if a message with a higher one may be gone. */
   indexAtToken(token: number): Promise<number | undefined>
   /** The size of the kept files that have messages after that index. */
@@ -89,4 +116,13 @@ export interface LogArchive {
    * is requested.
    */
   read(index: number): AsyncIterable<Passage>
+  /** The last messages up to that position, at least one. They may come from a part that lies before a gap. */
+  before(position: Position, isReadable: IsReadable): Promise<Excerpt | undefined>
+  /**
+   * Adds earlier messages, newest first, until the history has reached its limits. If `before` has none sooner,
+   * resolves to the position at which the history begins.
+   */
+  extend(before: (position: Position) => Promise<Excerpt | undefined>): Promise<Position | undefined>
+  /** Notes why nothing precedes that position, and deletes the parts that lie before a gap. */
+  settle(position: Position, cause: Cause): Promise<void>
 }

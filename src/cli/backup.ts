@@ -14,6 +14,7 @@ import { print, printable } from './terminal.js'
 interface BackupFlags extends NetworkFlags {
   readonly log?: string
   readonly from?: string
+  readonly history: boolean
   readonly members?: string
   readonly checkpointBytes?: number
   readonly messageBytesMax?: number
@@ -30,7 +31,8 @@ export function backupCommand(): Command {
     .argument('[group]', 'name of the running group')
     .argument('[file]', 'the new file')
     .option('--log <dir>', 'copy the log of a stopped member instead')
-    .addOption(new Option('--from <member>', 'the member that sends its log (default: any)').conflicts('log'))
+    .addOption(new Option('--from <member>', 'the member that sends its log (default: the best one)').conflicts('log'))
+    .addOption(new Option('--no-history', 'leave out the old messages that only consumers need').conflicts('members'))
     .option('--members <dir>', 'Byzantine mode: a directory with NAME.pub for each member')
     .option('--checkpoint-bytes <n>', 'with --members: the value that the group uses (default: 32 MiB)', wholeNumber)
     .option('--message-bytes-max <bytes>', 'with --members: the value that the group uses', wholeNumber)
@@ -40,7 +42,8 @@ export function backupCommand(): Command {
       'after',
       `
 The backup of a running group has every write that was committed before the
-command began. The command joins the group while it runs, without a vote.
+command began, and the history of old messages. The command joins the group
+while it runs, without a vote.
 
 Examples:
   tutti backup orders orders.backup
@@ -57,8 +60,8 @@ Examples:
       const summary =
         log === undefined
           ? await backupGroup(first!, file, flags)
-          : await exitOnInterruption(backupLog(log, file, byzantine))
-      const text = `Saved ${summary.group} up to message ${thousands(summary.index)} in ${file}.`
+          : await exitOnInterruption(backupLog(log, file, byzantine ?? { history: flags.history }))
+      const text = `Saved ${summary.group} up to message ${thousands(summary.index)} in ${file}.${historyText(summary)}`
       print(json ? [JSON.stringify(summary)] : [...wrapped(printable(text)), ...caveatOf(summary)])
     },
   )
@@ -73,6 +76,13 @@ function byzantineOf({
   if ((members ?? checkpointBytes ?? messageBytesMax) === undefined) return undefined
   if (log === undefined || members === undefined) throw new TuttiError('ERR_TUTTI_OPTION', BYZANTINE_REMEDY)
   return { members: readPublicKeys('--members', members), checkpointBytes, messageBytesMax }
+}
+
+/** The sentence about the messages that a consumer can read after a restore. */
+export function historyText({ firstIndex, index }: BackupSummary): string {
+  if (firstIndex === undefined) return ''
+  if (firstIndex > index) return ' It has no history.'
+  return ` Its history has the messages ${thousands(firstIndex)} to ${thousands(index)}.`
 }
 
 function caveatOf({ unprovenCheckpoint }: BackupSummary): string[] {
@@ -104,7 +114,7 @@ async function backupGroup(name: string, file: string, flags: BackupFlags): Prom
   onAbort(stop.signal, leave)
   async function* bytesFrom(source: string): AsyncGenerator<Uint8Array> {
     const silence = new TuttiError('ERR_TUTTI_ABORTED', late(`${source} sent nothing`))
-    yield* withoutStall(group.internals.backupFrom(source), timeoutMs, silence)
+    yield* withoutStall(group.internals.backupFrom(source, flags.history), timeoutMs, silence)
     await leave()
   }
   return saveFromAny(group, sources, source => writeBackupFile(file, bytesFrom(source)))

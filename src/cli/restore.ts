@@ -1,6 +1,7 @@
 import { Command } from 'commander'
 import { TuttiError } from 'tutti'
 import { type BackupSummary, inspectBackup, type Restored, type RestoreOptions, restoreLog } from 'tutti/log'
+import { historyText } from './backup.js'
 import { thousands, wrapped } from './columns.js'
 import { exitOnInterruption } from './interruption.js'
 import { readPublicKeys } from './key-files.js'
@@ -63,7 +64,7 @@ async function runRestore(file: string, dir: string | undefined, flags: RestoreF
   const show = (result: object, text: string) => print(json ? [JSON.stringify(result)] : wrapped(printable(text)))
   if (dir === undefined) {
     const summary = await inspectBackup(file, oldKeys && { members: oldKeys, trustCheckpoint })
-    return show(summary, `The backup is intact. It has ${summary.group} ${extentOf(summary)}.`)
+    return show(summary, `The backup is intact. It has ${summary.group} ${extentOf(summary)}.${historyText(summary)}`)
   }
   const byzantine = keys && { name: name ?? '', members: keys, oldMembers: oldKeys, label, trustCheckpoint }
   const restored = await exitOnInterruption(restoreLog(file, dir, { ...options, byzantine }))
@@ -78,5 +79,5 @@ function restoredText(restored: Restored, dir: string): string {
   if (lineage !== undefined)
     return `Restored ${group} ${extentOf(restored)}. Restore it at the other members too: each must report the lineage ${lineage}. The group begins once ${quorumMin} of them run.`
   const needs = quorumMin > 1 ? ` It commits writes once ${quorumMin} servers run.` : ''
-  return `Restored ${group} ${extentOf(restored)}. Start one member with ${dir}, and then the others with empty directories.${needs}`
+  return `Restored ${group} ${extentOf(restored)}.${historyText(restored)} Start one member with ${dir}, and then the others with empty directories.${needs}`
 }

@@ -27,8 +27,8 @@ export interface Disk {
   removeFolder(folder: string, files: readonly string[]): Promise<void>
   /** The length of a file. */
   size(name: string): Promise<number>
-  /** The size of the volume that has the directory. */
-  volumeBytes(): Promise<number>
+  /** How much this user can still write to the volume that has the directory. */
+  freeBytes(): Promise<number>
   /** Makes the creation, renaming and removal of files survive a power cut. */
   sync(): Promise<void>
   /** Rejects with ERR_TUTTI_LOG_LOCKED if this process has lost the lock. Each change of a file checks that too. */

@@ -13,6 +13,7 @@ import {
   GUARD,
   GUARD_DRAFT,
   hasFormerName,
+  KEPT_DRAFT,
   LOG_VERSION_MAX,
   numberIn,
 } from './segment.js'
@@ -127,6 +128,7 @@ export async function scanLog(
   const isSurplus = (name: string) =>
     name === REMOVED_DRAFT ||
     name === GUARD_DRAFT ||
+    name === KEPT_DRAFT ||
     (name.endsWith('.tmp') && numberIn('checkpoint', name.slice(0, -'.tmp'.length)) !== undefined) ||
     (numberIn('segment', name) !== undefined && !kept.has(name))
   const surplus = entries.map(({ name }) => name).filter(isSurplus)

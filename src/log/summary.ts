@@ -2,10 +2,10 @@ import { attempt } from '../base/errors.js'
 import type { LogRecord } from '../base/ports.js'
 import { toHex } from '../wire/bytes.js'
 import { tutti } from '../wire/generated/control.js'
-import { listKept } from './archive/kept-file.js'
+import { isKeptName, listKeptFolder } from './archive/kept-file.js'
 import { loadCheckpoint } from './checkpoint.js'
 import { lastState } from './checkpoint-state.js'
-import { type Disk, isGone } from './disk.js'
+import type { Disk } from './disk.js'
 import type { LogReader } from './log-reader.js'
 import { readerOf } from './log-reader.js'
 import { messagesHead } from './messages-record.js'
@@ -116,7 +116,7 @@ export async function summarize(disk: Disk): Promise<LogSummary> {
 }
 
 async function keptIn(disk: Disk): Promise<Pick<LogSummary, 'kept'>> {
-  const files = await listKept(disk).catch(error => (isGone(error) ? [] : Promise.reject(error)))
+  const files = (await listKeptFolder(disk)).filter(({ name }) => isKeptName(name))
   const bytes = files.reduce((sum, file) => sum + file.bytes, 0)
   return files.length > 0 ? { kept: { files: files.length, bytes } } : {}
 }

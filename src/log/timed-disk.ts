@@ -69,8 +69,8 @@ export class TimedDisk implements Disk {
     return this.time(this.#disk.size(name))
   }
 
-  volumeBytes(): Promise<number> {
-    return this.time(this.#disk.volumeBytes())
+  freeBytes(): Promise<number> {
+    return this.time(this.#disk.freeBytes())
   }
 
   sync(): Promise<void> {

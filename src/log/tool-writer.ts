@@ -1,3 +1,4 @@
+import type { Retention } from '../base/archive.js'
 import type { LogEntry, LogPort } from '../base/ports.js'
 
 export interface ToolWriter {
@@ -7,8 +8,8 @@ export interface ToolWriter {
   finish(): Promise<void>
 }
 
-/** Writes to a log that no member uses. */
-export function toolWriter(log: Pick<LogPort, 'start' | 'append' | 'close'>): ToolWriter {
+/** Writes to a log that no member uses. @param retention  without it, the kept files are left alone */
+export function toolWriter(log: Pick<LogPort, 'start' | 'append' | 'close'>, retention?: Retention): ToolWriter {
   let failure: Error | undefined
   let settle = () => {}
   log.start({
@@ -16,6 +17,7 @@ export function toolWriter(log: Pick<LogPort, 'start' | 'append' | 'close'>): To
     synced: () => {},
     full: () => {},
     failsWhenFull: true,
+    retention,
     failed: error => {
       failure = error
       settle()

@@ -3,7 +3,7 @@ import type { Driver } from './driver.js'
 
 /** A call that has not finished after two seconds. */
 export interface Waiting {
-  readonly call: 'join' | 'send' | 'leave' | 'call' | 'ask' | 'request' | 'reconfigure' | 'lock'
+  readonly call: 'join' | 'send' | 'leave' | 'call' | 'ask' | 'request' | 'reconfigure' | 'lock' | 'subscribe'
   /** docs/reference/events.md lists the reasons. */
   readonly reason:
     | Blocker['reason']

@@ -26,6 +26,10 @@ export class DurableSends {
     this.#confirm = confirm
   }
 
+  get isEmpty(): boolean {
+    return this.#unsettled === 0
+  }
+
   /** @param sending  resolves when the message is safe, and rejects if `signal` withdraws it from the queue */
   add<Result>(sending: Result | Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
     const { promise, resolve, reject } = Promise.withResolvers<Result>()

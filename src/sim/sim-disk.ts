@@ -254,8 +254,8 @@ class Mount implements Disk {
     return this.#call(() => this.#file(name).length)
   }
 
-  async volumeBytes(): Promise<number> {
-    return this.#disk.bytesMax
+  async freeBytes(): Promise<number> {
+    return Math.max(0, this.#roomBytes)
   }
 
   sync(): Promise<void> {
@@ -264,6 +264,11 @@ class Mount implements Disk {
 
   async release(): Promise<void> {
     this.#disk.unmount(this)
+  }
+
+  get #roomBytes(): number {
+    const { bytesMax, files } = this.#disk
+    return bytesMax < Infinity ? files.values().reduce((room, { length }) => room - length, bytesMax) : bytesMax
   }
 
   async #write(write: Write): Promise<void> {
@@ -275,9 +280,7 @@ class Mount implements Disk {
         const { file, pieces, at } = write
         // The bytes are read only now, so that a caller that reuses them too early damages its log.
         const bytes = Buffer.concat(pieces)
-        const { bytesMax, files } = this.#disk
-        const used = bytesMax < Infinity ? files.values().reduce((sum, { length }) => sum + length, 0) : 0
-        const room = bytesMax - used + file.length - at
+        const room = this.#roomBytes + file.length - at
         file.write(bytes.subarray(0, Math.max(0, room)), at)
         if (bytes.length > room) throw failure('ENOSPC')
       })

@@ -1,5 +1,11 @@
 // The parts of a report about subscriptions with `from`: how far they are behind, and how far back the log reaches.
-import type { FeedStats, HistoryStats, MemberReport, SubscriptionStats } from '../base/types.js'
+import {
+  type FeedStats,
+  HISTORY_STATES,
+  type HistoryStats,
+  type MemberReport,
+  type SubscriptionStats,
+} from '../base/types.js'
 import type { tutti } from './generated/control.js'
 import { isCount, shortened } from './reported-delays.js'
 
@@ -30,7 +36,13 @@ export function decodeFeed({ history, subscriptions, subscriptionCount }: tutti.
   return reportedFeed({ history: history ? decodeHistory(history) : null, subscriptions: valid }, omitted)
 }
 
-function decodeHistory({ index, ageMs, keptBytes }: tutti.ReportedHistory.$Properties): HistoryStats | null {
+export const encodeHistory = (history: HistoryStats): tutti.ReportedHistory.$Properties => ({
+  ...history,
+  state: HISTORY_STATES.indexOf(history.state),
+})
+
+function decodeHistory({ index, ageMs, keptBytes, state }: tutti.ReportedHistory.$Properties): HistoryStats | null {
   const history = { index: index ?? 0, ageMs: ageMs ?? null, keptBytes: keptBytes ?? 0 }
-  return Object.values(history).every(value => isCount(value ?? 0)) ? history : null
+  const isValid = Object.values(history).every(value => isCount(value ?? 0)) && (state ?? 0) < HISTORY_STATES.length
+  return isValid ? { ...history, state: HISTORY_STATES[state ?? 0] } : null
 }

@@ -20,7 +20,7 @@ import { HEADER_BYTES } from './header.js'
 import { CONTROL_BYTES_MAX, MEMBERS_MAX, NAME_BYTES_MAX } from './limits.js'
 import { decodeMeta, encodeMeta, metaBytes } from './meta.js'
 import { decodeDelays, encodeReader, encodeSequencer } from './reported-delays.js'
-import { decodeFeed } from './reported-feed.js'
+import { decodeFeed, encodeHistory } from './reported-feed.js'
 import { decodeRelays } from './reported-relays.js'
 import { decodeSeatId, encodeSeatId } from './seats.js'
 import type { Peer } from './view-codec.js'
@@ -204,7 +204,8 @@ export function encodeReport(
     surveyed.meta = encodeMeta(report.meta)
     room -= needed
   }
-  if (history && takeRoom(tutti.ReportedHistory.encode(history).finish())) surveyed.history = history
+  const reach = history && encodeHistory(history)
+  if (reach && takeRoom(tutti.ReportedHistory.encode(reach).finish())) surveyed.history = reach
   surveyed.relayed = report.relayed?.filter(name => takeRoom(utf8.encode(name), room * (1 - RELAYED_SHARE)))
   const spared = room * (1 - SUBSCRIPTIONS_SHARE)
   surveyed.subscriptions = subscriptions.filter(each =>

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { damageFile } from '../../campaigns/damage.js'
+import { decodeExcerpt, encodeExcerpt, endOf } from '../../src/log/archive/excerpt.js'
 import { withHeader } from '../../src/log/checkpoint-state.js'
 import { MESSAGES_HEAD_BYTES, messagesHead, messagesRecord } from '../../src/log/messages-record.js'
 import { readPersistentState } from '../../src/log/read-persistent-state.js'
@@ -40,7 +41,7 @@ class Model {
   }
 
   get keptFiles() {
-    return [...this.host.disk.files.keys()].filter(name => name.startsWith('kept/')).sort()
+    return [...this.host.disk.files.keys()].filter(name => /^kept\/\d/.test(name)).sort()
   }
 
   async open() {
@@ -48,6 +49,7 @@ class Model {
     const port = await host.until(host.open({ sync: 'never', segmentBytes: 4_096 }))
     const retention = {
       keepMs: Infinity,
+      isReadable: () => true,
       timeOfDay: () => this.nowMs,
       onShortened: ({ cause }) => this.shortenings.push(cause),
       ...this.limits,
@@ -147,6 +149,26 @@ class Model {
     return this.messages.map(({ value, tag }, i) => [i + 1, value, tag]).slice(after)
   }
 
+  /** Resolves to the number of excerpts that it has needed. */
+  async fetchFrom(other) {
+    let count = 0
+    const before = position => {
+      count++
+      return other.host.until(other.archive.before(position, () => true))
+    }
+    let isDone = false
+    const extending = this.archive.extend(before).finally(() => (isDone = true))
+    while (!isDone) await this.host.sim.run(50)
+    expect(await extending).toBeUndefined()
+    return count
+  }
+
+  /** No other log has more. */
+  async giveUp() {
+    const position = await this.host.until(this.archive.extend(async () => undefined))
+    if (position !== undefined) await this.host.until(this.archive.settle(position, 'lost'))
+  }
+
   /** Checks that the archive has an unbroken end of the messages, and returns the index before it. */
   async check() {
     const found = await this.read(0)
@@ -198,7 +220,12 @@ test.each(Array.from({ length: byTier(8, 60) }, (_, seed) => seed))(
       expect(await host.until(archive.has({ tag, index }))).toBe(true)
       expect(await host.until(archive.has({ tag: 2 ** 30, index }))).toBe(false)
       expect(await host.until(archive.indexAtToken(TOKEN_BASE + index))).toBe(index)
-      expect(await host.until(archive.indexAtTime(ms))).toBe(messages.findIndex(each => each.ms >= ms))
+      expect(await host.until(archive.indexAtTime(ms, model.nowMs))).toBe(messages.findIndex(each => each.ms >= ms))
+    }
+    for (let position = { tag: messages.at(-1).tag, index: messages.length }; position.index > 0;) {
+      const excerpt = decodeExcerpt(encodeExcerpt(await host.until(archive.before(position, () => true))))
+      expect(endOf(excerpt)).toEqual(position)
+      position = { tag: messages[excerpt.after - 1]?.tag, index: excerpt.after }
     }
     for (const orphan of orphans.filter(() => random.below(8) === 0))
       expect(await host.until(archive.has(orphan)), JSON.stringify(orphan)).toBe(false)
@@ -235,8 +262,7 @@ test('a start reads only the end of the last kept file', async () => {
 
 test.each([
   ['keepBytes', { keepBytes: 20_000 }, Infinity, 20_000],
-  ['a quarter of the volume by default', {}, 200_000, 50_000],
-  ['keepBytes even beyond that quarter', { keepBytes: 80_000 }, 200_000, 80_000],
+  ['keepBytes even beyond a quarter of the volume', { keepBytes: 80_000 }, 200_000, 80_000],
 ])('the kept files take at most %s', async (_, limits, volumeBytes, bytesMax) => {
   const model = await started(limits)
   model.host.disk.bytesMax = volumeBytes
@@ -248,6 +274,19 @@ test.each([
   expect(new Set(model.shortenings)).toEqual(new Set(['size']))
 })
 
+test('by default, the kept files take a quarter of the room that other files leave', async () => {
+  const model = await started()
+  const { disk } = model.host
+  const bytesOf = names => names.reduce((sum, name) => sum + disk.files.get(name).length, 0)
+  disk.bytesMax = bytesOf([...disk.files.keys()]) + 200_000
+  await model.fill(40)
+  expect(bytesOf(model.keptFiles)).toBeLessThan(50_000)
+  expect(bytesOf(model.keptFiles)).toBeGreaterThan(35_000)
+  expect(model.archive.extent.cause).toBe('size')
+  await model.restart()
+  expect(model.archive.extent.cause).toBe('size')
+})
+
 test('messages stay for keepMs, and a start at that age finds them', async () => {
   const model = await started({ keepMs: 12_000 })
   await model.fill(40)
@@ -256,8 +295,8 @@ test('messages stay for keepMs, and a start at that age finds them', async () =>
   const index = await model.check()
   expect(due - index).toBeGreaterThanOrEqual(0)
   expect(due - index).toBeLessThan(40)
-  expect(await model.host.until(model.archive.indexAtTime(oldestMs))).toBe(due)
-  expect(await model.host.until(model.archive.indexAtTime(oldestMs - 5_000))).toBeUndefined()
+  expect(await model.host.until(model.archive.indexAtTime(oldestMs, model.nowMs))).toBe(due)
+  expect(await model.host.until(model.archive.indexAtTime(oldestMs - 5_000, model.nowMs))).toBeUndefined()
   expect(model.shortenings).toEqual([])
 })
 
@@ -300,8 +339,83 @@ test.each([
   const [name, ...later] = model.keptFiles.slice(8)
   damageFile(model.host.disk, name, damage, share)
   await model.check()
-  expect(model.keptFiles).toEqual(later)
   expect(model.shortenings).toEqual(['failure'])
+  await model.giveUp()
+  expect(model.keptFiles).toEqual(later)
+})
+
+test('the history ends at a kept file that was missing at the start', async () => {
+  const model = await started()
+  await model.fill(20)
+  const [name, ...later] = model.keptFiles.slice(8)
+  damageFile(model.host.disk, name, 'deleted', 0)
+  await model.restart()
+  expect(await model.read(0)).toEqual(model.expected(await model.check()))
+  await model.giveUp()
+  expect(model.keptFiles).toEqual(later)
+  expect(model.archive.extent.cause).toBe('lost')
+})
+
+test('a log fetches only what a lost file had', async () => {
+  const [model, other] = [await started(), await started()]
+  for (const each of [model, other]) await each.fill(20)
+  damageFile(model.host.disk, model.keptFiles[8], 'deleted', 0)
+  await model.restart()
+  expect(await model.fetchFrom(other)).toBe(1)
+  await model.restart()
+  expect(await model.read(0)).toEqual(model.expected(0))
+})
+
+test('segments that nobody can read become one stub, through which positions and times pass', async () => {
+  let isReadable = true
+  const model = await started({ isReadable: () => isReadable })
+  await model.fill(5)
+  isReadable = false
+  model.install()
+  await model.fill(30)
+  await model.restart()
+  expect(model.keptFiles.length).toBeLessThan(13)
+  expect(model.keptFiles.filter(name => name.endsWith('.stub'))).toEqual(model.keptFiles.slice(-1))
+  expect(model.host.disk.files.get(model.keptFiles.at(-1)).length).toBeLessThan(2_000)
+  const { archive, host, messages } = model
+  expect(archive.extent.index).toBe(0)
+  expect(await host.until(archive.has({ tag: messages[300].tag, index: 301 }))).toBe(true)
+  expect(await host.until(archive.has({ tag: messages[0].tag, index: 301 }))).toBe(false)
+  expect(await host.until(archive.indexAtToken(TOKEN_BASE + 301))).toBe(301)
+  expect(await host.until(archive.indexAtTime(messages[300].ms, model.nowMs))).toSatisfy(at => at >= 57 && at <= 300)
+})
+
+test('files expire in front of a stub that keeps growing', async () => {
+  let isReadable = true
+  const model = await started({ keepMs: 20_000, isReadable: () => isReadable })
+  await model.fill(10)
+  isReadable = false
+  await model.fill(30)
+  expect(model.keptFiles).toEqual([expect.stringMatching(/stub$/)])
+  expect(model.archive.extent.cause).toBe('age')
+})
+
+test.each([
+  ['a year ahead', 365 * 86_400_000],
+  ['in 1970', -1e12],
+])('a clock that was %s for a while changes neither later starts nor what expires', async (_, errorMs) => {
+  // A clock that is ahead makes its own log expire.
+  const model = await started({ keepMs: errorMs > 0 ? Infinity : 25_000 })
+  model.nowMs += 1e12
+  await model.fill(10)
+  model.nowMs += errorMs
+  await model.fill(5)
+  await model.restart()
+  model.nowMs -= errorMs
+  await model.fill(10)
+  expect(await model.check()).toBe(0)
+  const at = ageMs => model.host.until(model.archive.indexAtTime(model.nowMs - ageMs, model.nowMs))
+  expect(await at(3_000)).toBe(22 * 19)
+  expect(await at(12_000)).toBe(10 * 19)
+  model.limits.keepMs = 25_000
+  await model.restart()
+  await model.fill(20)
+  expect(await model.check()).toSatisfy(index => index > 15 * 19 && index <= 20 * 19)
 })
 
 test('a void log has no history, also after a restart', async () => {
@@ -314,10 +428,11 @@ test('a void log has no history, also after a restart', async () => {
   expect(await model.host.until(model.archive.has(old))).toBe(false)
   await model.restart()
   expect(await model.read(0)).toEqual(model.expected(0))
+  await model.giveUp()
   expect(model.keptFiles).toEqual([])
 })
 
-test.each(['restart', 'undoReplacement'])('the history begins again after a replacement that ends in %s', async end => {
+test.each(['restart', 'undoReplacement'])('the history returns after a replacement that ends in %s', async end => {
   const model = await started()
   await model.fill(10)
   const { messages } = model
@@ -330,7 +445,8 @@ test.each(['restart', 'undoReplacement'])('the history begins again after a repl
   model.install()
   model.append(3)
   await model.settle()
-  expect(await model.read(0)).toEqual(model.expected(190))
+  await model.giveUp()
+  expect(await model.read(0)).toEqual(model.expected(0))
 })
 
 test('a crash at any moment of a release leaves an unbroken history', async () => {
@@ -344,4 +460,19 @@ test('a crash at any moment of a release leaves an unbroken history', async () =
     await model.open()
     expect(await model.read(0), `after ${delayMs} ms`).toEqual(model.expected(0))
   }
+})
+
+test('a malformed excerpt is refused', async () => {
+  const model = await started()
+  await model.fill(1)
+  const excerpt = await model.host.until(model.archive.before({ tag: model.messages[0].tag, index: 5 }, () => true))
+  const cutShort = excerpt.records.map(({ type, body }) => ({ type, body: type === 1 ? body.subarray(0, 22) : body }))
+  expect(decodeExcerpt(encodeExcerpt(excerpt))).toBeDefined()
+  for (const change of [
+    { last: excerpt.after },
+    { records: cutShort },
+    { records: [{ type: 4, body: new Uint8Array() }] },
+  ])
+    expect(decodeExcerpt(encodeExcerpt({ ...excerpt, ...change }))).toBeUndefined()
+  expect(decodeExcerpt(encodeExcerpt(excerpt).subarray(0, 50))).toBeUndefined()
 })

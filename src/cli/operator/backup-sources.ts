@@ -7,8 +7,8 @@ export const BYZANTINE_REMEDY =
   'to back up a Byzantine group, stop one member, and run `tutti backup --log DIR FILE --members KEYS` there'
 
 /**
- * Returns the names of the members that can send a backup, the best one first. The most senior comes last, because it
- * is the sequencer.
+ * Returns the names of the members that can send a backup, the best one first. Of those with the longest history,
+ * the most senior comes last, because it is the sequencer.
  * @param from  the only member to consider
  * @throws TuttiError that says why there is none
  */
@@ -35,5 +35,12 @@ export async function backupSources(operator: Operator, from?: string): Promise<
     throw new TuttiError('ERR_TUTTI_OPTION', `${from ?? group} keeps no log, and a backup is a copy of a log`)
   // A member without a vote may still be receiving the log.
   const merit = ({ voter, standing }: MemberReport) => 2 * Number(voter) + Number(!standing?.isWitness)
-  return sources.sort((a, b) => merit(b) - merit(a) || b.place!.rank - a.place!.rank).map(({ name }) => name)
+  const lacked = ({ history }: MemberReport): number => history?.index ?? 0
+  const isWhole = ({ history }: MemberReport): number => Number((history?.state ?? 'whole') === 'whole')
+  return sources
+    .sort(
+      (a, b) =>
+        isWhole(b) - isWhole(a) || merit(b) - merit(a) || lacked(a) - lacked(b) || b.place!.rank - a.place!.rank,
+    )
+    .map(({ name }) => name)
 }

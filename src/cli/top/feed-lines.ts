@@ -14,8 +14,8 @@ export function feedLines(members: readonly MemberOverview[], lineChars: number)
   const title = (name: string): string => `  ${shortened(printable(name), NAME_CHARS_MAX)}`
   const histories = members.flatMap(({ name, report }) => {
     if (report?.history === undefined) return []
-    const { ageMs, index, keptBytes } = report.history
-    return [[title(name), ageMs === null ? '-' : ageText(ageMs), thousands(index + 1), sizeText(keptBytes)]]
+    const { ageMs, index, keptBytes, state } = report.history
+    return [[title(name), ageMs === null ? '-' : ageText(ageMs), thousands(index + 1), sizeText(keptBytes), state]]
   })
   const nameChars = Math.max(...members.map(({ name }) => title(name).length))
   const patternChars = Math.max(1, lineChars - nameChars - BUS_CHARS_MAX - OTHER_CHARS)
@@ -31,7 +31,7 @@ export function feedLines(members: readonly MemberOverview[], lineChars: number)
       : []),
   ])
   return [
-    ...tableOf(['  member', 'history', 'from message', 'kept files'], histories),
+    ...tableOf(['  member', 'history', 'from message', 'kept files', 'state'], histories),
     ...tableOf(['  member', 'bus', 'subscription', 'messages behind'], subscriptions),
   ]
 }

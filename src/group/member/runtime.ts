@@ -210,7 +210,7 @@ export class MemberRuntime implements Messaging {
       onResize: () => this.context.driver.resize(packetBytesOf(options, network)),
       onDrop: watchStrangers(options, this.#ports, this.network.mismatches),
       disk: this.disk,
-      retention: retentionOf(options, clock, () => this.crashTolerant!.feed.isUsed),
+      retention: retentionOf(options, clock, () => this.crashTolerant?.feed),
       onLogDamage: error => this.crashTolerant?.healer?.onDamage(error) ?? false,
       onLogLoss: error => this.crashTolerant?.healer?.onLoss(error) ?? false,
       onLogMended: () => this.crashTolerant?.healer?.onMended(),

@@ -27,7 +27,7 @@ export { type Surveyed, watch } from './watch.js'
  * | `/` | a live page with all members |
  * | `/view` | the view, as JSON |
  * | `/stats` | the counters of this member, as JSON |
- * | `/healthz` | status 200; 503 without a quorum, or while a disk hangs or is full |
+ * | `/healthz` | status 200; 503 without a quorum, while a disk hangs or is full, or while the log lacks the history |
  * | `/metrics` | metrics for Prometheus |
  * | `/events` | server-sent events, each with an `Overview` |
  */
@@ -105,13 +105,16 @@ function okText(group: Group): string {
 
 /** Returns the reason why this member cannot serve its application, if there is one. */
 function problemOf(group: Group): string | undefined {
-  const { diskFault, awaitedDisks, health } = group.stats()
+  const { diskFault, awaitedDisks, health, history } = group.stats()
   if (diskFault === 'hung' || diskFault === 'full') return `the disk of this member's log is ${diskFault}`
   if (!group.hasQuorum) return `this member has no quorum${health === null ? '' : `: ${healthText(health)}`}`
   // A convicted member may still vote.
   const voters = health?.members.filter(({ condition }) => condition === 'up' || condition === 'behind')
   if (health !== null && voters!.length <= 2 * health.faultsMax) return `too few members vote: ${healthText(health)}`
-  return awaitedDisks.length > 0 ? `the group waits for the disk of ${awaitedDisks.join(', ')}` : undefined
+  if (awaitedDisks.length > 0) return `the group waits for the disk of ${awaitedDisks.join(', ')}`
+  if (history === null || history.state === 'whole') return undefined
+  const lack = `this server lacks the history before message ${history.index + 1}`
+  return `${lack}, and ${history.state === 'fetching' ? 'is fetching it' : 'waits for an absent server that may have it'}`
 }
 
 function unavailable(reason: string): Responses {

@@ -4,7 +4,7 @@ import { type Disk, isDamage, isGone, isUnreadable } from '../disk.js'
 import type { WriterArchive } from '../log-writer.js'
 import type { ScanIndex } from '../scan.js'
 import type { Keeper } from './keeper.js'
-import { keptPath, readKeptIndex } from './kept-file.js'
+import { keptName, keptPath, readKeptIndex } from './kept-file.js'
 import type { SpanIndex } from './span-index.js'
 
 const EMPTY = new Uint8Array()
@@ -12,15 +12,15 @@ const EMPTY = new Uint8Array()
 export const scanIndexOf = (disk: Disk, index: SpanIndex): ScanIndex => ({
   async begin(first, salt) {
     if (first === 1) return
-    const upTo = first - 1
-    // Without that file, the history begins with the segments. The `Keeper` reports it if it is there, but unreadable.
-    const last = await disk
-      .size(keptPath(upTo))
-      .then(bytes => readKeptIndex(disk, { upTo, bytes }, salt))
-      .catch(error => {
+    // Without such a file, the spans begin with the first view. The `Keeper` reports one that is unreadable.
+    for (const name of [keptName(first - 1, 'kept'), keptName(first - 1, 'stub')]) {
+      try {
+        const [file, { end }] = await readKeptIndex(disk, { name, bytes: await disk.size(keptPath(name)) })
+        if (file.salt === salt) return index.resume(end)
+      } catch (error) {
         if (!isGone(error) && !isDamage(error) && !isUnreadable(error)) throw error
-      })
-    if (last !== undefined) index.resume(last.end, last.spans.at(-1)!.last)
+      }
+    }
   },
   add(segment, offset, { records, bytes }) {
     const place = { segment, offset, bytes }

@@ -1,24 +1,40 @@
-// A kept file is a segment that a checkpoint has replaced. Its index follows its last block:
+// A kept file has a part of the history that the log itself no longer needs. Its index follows its last block:
 //
-//     segment · block with a `KeptIndex` of proto/log.proto · length of that block u32
+//     header · blocks · block with a `KeptIndex` of proto/log.proto · length of that block u32
 //
-// That block has the complement of the log's salt, so that no search for damaged records finds it.
+// That block has the complement of the salt, so that no search for damaged records finds it. There are three kinds:
+//
+//     N.kept    a segment that a checkpoint has replaced, and whose last record has the number N
+//     N.stub    the views and times of such segments, if nobody can read their messages
+//     A-L.copy  the messages after the index A and up to L, from another server, a backup or a replaced log
 
+import type { Excerpt, Position } from '../../base/archive.js'
+import { NOTHING } from '../../base/async.js'
 import { TuttiError } from '../../base/errors.js'
 import { tutti } from '../../wire/generated/control.js'
 import { readU32, writeU32 } from '../../wire/header.js'
-import { encodeBlock, readBlock } from '../block.js'
-import type { Disk } from '../disk.js'
+import { BLOCK_HEADER_BYTES, encodeBlock, readBlock } from '../block.js'
+import { type Disk, type DiskEntry, isGone } from '../disk.js'
+import { viewRecord } from '../persistent-state.js'
+import { RECORD_TYPES } from '../record.js'
 import type { Segment } from '../scan.js'
-import type { ReadState, Span } from './span.js'
+import { encodeFileHeader, FILE_HEADER_BYTES, KEPT_DRAFT, KEPT_VERSION } from '../segment.js'
+import type { LogIdentity } from '../segment-files.js'
+import { timeIn } from '../time-record.js'
+import { positionIn, type ReadState, type Span } from './span.js'
+import { withMark } from './times.js'
 
 export const KEPT_FOLDER = 'kept'
 const LENGTH_BYTES = 4
 
-export interface KeptFile {
-  /** The number of its last record. So a start finds the file before its first segment without a search. */
-  readonly upTo: number
-  readonly bytes: number
+/** A file follows another one if it begins at the position at which that one ends. */
+export interface KeptFile extends DiskEntry {
+  readonly from: Position
+  readonly to: Position
+  /** A file can outlive its log. */
+  readonly salt: number
+  /** About when its first message was logged; 0: it does not tell. */
+  readonly sinceMs: number
 }
 
 export interface KeptIndex {
@@ -27,65 +43,131 @@ export interface KeptIndex {
   readonly end: ReadState
 }
 
-export const keptName = (upTo: number): string => `${String(upTo).padStart(16, '0')}.kept`
-export const keptPath = (upTo: number): string => `${KEPT_FOLDER}/${keptName(upTo)}`
+const digitsOf = (number: number): string => String(number).padStart(16, '0')
 
-export const damagedKept = (disk: Pick<Disk, 'path'>, { upTo }: KeptFile): TuttiError =>
-  new TuttiError('ERR_TUTTI_LOG_CORRUPT', `${disk.path}/${keptPath(upTo)} is damaged`)
+export const keptName = (upTo: number, kind: 'kept' | 'stub'): string => `${digitsOf(upTo)}.${kind}`
+export const copyName = (after: number, last: number): string => `${digitsOf(after)}-${digitsOf(last)}.copy`
+export const isKeptName = (name: string): boolean => /^\d{16}(\.kept|\.stub|-\d{16}\.copy)$/.test(name)
+export const isStub = ({ name }: KeptFile): boolean => name.endsWith('.stub')
+export const keptPath = (name: string): string => `${KEPT_FOLDER}/${name}`
 
-/** From the oldest to the newest. */
-export async function listKept(disk: Disk): Promise<KeptFile[]> {
-  return (await disk.list(KEPT_FOLDER))
-    .map(({ name, bytes }) => ({ upTo: Number.parseInt(name, 10), bytes, name }))
-    .filter(({ name, upTo }) => name === keptName(upTo))
-    .sort((a, b) => a.upTo - b.upTo)
-}
+export const damagedKept = (disk: Pick<Disk, 'path'>, { name }: DiskEntry): TuttiError =>
+  new TuttiError('ERR_TUTTI_LOG_CORRUPT', `${disk.path}/${keptPath(name)} is damaged`)
+
+export const listKeptFolder = (disk: Disk): Promise<readonly DiskEntry[]> =>
+  disk.list(KEPT_FOLDER).catch(error => (isGone(error) ? [] : Promise.reject(error)))
+
+export const sinceMsOf = (spans: readonly Span[]): number =>
+  spans[0]?.firstMs || spans[0]?.start.times.at(-1)?.ms || spans.find(({ firstMs }) => firstMs > 0)?.firstMs || 0
+
+const fileOf = ({ name, bytes }: DiskEntry, { spans, end }: KeptIndex, salt: number): KeptFile => ({
+  ...{ name, bytes, salt },
+  from: positionIn(spans[0].start.view, spans[0].after),
+  to: positionIn(end.view, spans.at(-1)!.last),
+  sinceMs: sinceMsOf(spans),
+})
 
 /** Appends the index to a segment, and moves it. A crash in between leaves bytes at its end, which a start ignores. */
-export async function keep(
-  disk: Disk,
-  segment: Segment,
-  upTo: number,
-  { spans, end }: KeptIndex,
-  salt: number,
-): Promise<KeptFile> {
-  const views = [...new Set([...spans.map(({ start }) => start.view), end.view])]
-  const stateOf = ({ index, view, time }: ReadState): tutti.KeptState.$Properties => ({
-    index,
-    view: views.indexOf(view),
-    ms: time.ms,
-    timeIndex: time.index,
-  })
-  const index = { spans: spans.map(span => ({ ...span, start: stateOf(span.start) })), views, end: stateOf(end) }
-  const block = encodeBlock([{ type: 0, body: [tutti.KeptIndex.encode(index).finish()] }], upTo, 0, ~salt >>> 0)
-  const length = new Uint8Array(LENGTH_BYTES)
-  writeU32(length, 0, block.bytes)
-  const file = await disk.open(segment.name, segment.bytes)
-  await file
-    .write([...block.pieces, length], segment.bytes, true)
-    .then(() => file.sync())
-    .finally(() => file.close())
-  await disk.rename(segment.name, keptPath(upTo))
-  return { upTo, bytes: segment.bytes + block.bytes + LENGTH_BYTES }
+export function keep(disk: Disk, segment: Segment, upTo: number, index: KeptIndex, salt: number): Promise<KeptFile> {
+  return finish(disk, segment, [], keptName(upTo, 'kept'), index, salt)
 }
 
-/** @throws TuttiError  ERR_TUTTI_LOG_CORRUPT, also for the file of another log */
-export async function readKeptIndex(disk: Disk, file: KeptFile, salt: number): Promise<KeptIndex> {
-  const path = keptPath(file.upTo)
-  const lengthAt = Math.max(0, file.bytes - LENGTH_BYTES)
+/**
+ * Writes a file with one span for each excerpt.
+ * @param excerpts  each begins where the one before it ends
+ * @param end  Default: the state after their last record
+ */
+export async function writeKept(
+  disk: Disk,
+  name: string,
+  excerpts: readonly Excerpt[],
+  { group, salt }: LogIdentity,
+  end?: ReadState,
+): Promise<KeptFile> {
+  const pieces = [encodeFileHeader({ kind: 'segment', version: KEPT_VERSION, group, salt, first: 1 })]
+  let [offset, first] = [FILE_HEADER_BYTES, 1]
+  const spans = excerpts.map(({ after, last, first: view, times, records }): Span => {
+    const entries = records.map(({ type, body }) => ({ type, body: [body] }))
+    const { bytes, pieces: block } = encodeBlock(entries, first, 0, salt)
+    const time = records.find(({ type }) => type === RECORD_TYPES.time)
+    const start = { index: after, view: viewRecord(view).body[0], times }
+    const place = { offset, bytes, first, end: first + records.length }
+    pieces.push(Buffer.concat(block))
+    offset += bytes
+    first = place.end
+    return { ...place, after, last, start, firstMs: time === undefined ? 0 : timeIn(time.body).ms }
+  })
+  const index = { spans, end: end ?? stateAfter(spans.at(-1)!.start, excerpts.at(-1)!) }
+  try {
+    return await finish(disk, { name: KEPT_DRAFT, bytes: 0 }, pieces, name, index, salt)
+  } catch (error) {
+    // Otherwise the next start removes it.
+    await disk.remove(KEPT_DRAFT).catch(NOTHING)
+    throw error
+  }
+}
+
+function stateAfter({ view, times }: ReadState, { last, records }: Excerpt): ReadState {
+  const marks = records.flatMap(({ type, body }) => (type === RECORD_TYPES.time ? timeIn(body) : []))
+  const lastView = records.findLast(({ type }) => type === RECORD_TYPES.view)?.body ?? view
+  return { index: last, view: lastView, times: marks.reduce(withMark, times) }
+}
+
+/** Appends the pieces and the index to a file, and moves it to the folder. */
+async function finish(
+  disk: Disk,
+  draft: DiskEntry,
+  pieces: readonly Uint8Array[],
+  name: string,
+  index: KeptIndex,
+  salt: number,
+): Promise<KeptFile> {
+  const record = { type: 0, body: [encodeIndex(index)] }
+  const block = encodeBlock([record], Number.parseInt(name, 10), 0, ~salt >>> 0)
+  const length = new Uint8Array(LENGTH_BYTES)
+  writeU32(length, 0, block.bytes)
+  const all = [...pieces, ...block.pieces, length]
+  const file = await disk.open(draft.name, draft.bytes)
+  await file
+    .write(all, draft.bytes, true)
+    .then(() => file.sync())
+    .finally(() => file.close())
+  await disk.rename(draft.name, keptPath(name))
+  return fileOf({ name, bytes: all.reduce((sum, piece) => sum + piece.length, draft.bytes) }, index, salt)
+}
+
+function encodeIndex({ spans, end }: KeptIndex): Uint8Array {
+  const views = [...new Set([...spans.map(({ start }) => start.view), end.view])]
+  const stateOf = ({ index, view, times: [time, ...laterTimes] }: ReadState): tutti.KeptState.$Properties => ({
+    ...{ index, laterTimes },
+    view: views.indexOf(view),
+    ms: time?.ms,
+    timeIndex: time?.index,
+  })
+  const index = { spans: spans.map(span => ({ ...span, start: stateOf(span.start) })), views, end: stateOf(end) }
+  return tutti.KeptIndex.encode(index).finish()
+}
+
+/** @throws TuttiError  ERR_TUTTI_LOG_CORRUPT */
+export async function readKeptIndex(disk: Disk, entry: DiskEntry): Promise<[KeptFile, KeptIndex]> {
+  const path = keptPath(entry.name)
+  const lengthAt = Math.max(0, entry.bytes - LENGTH_BYTES)
   const length = Math.min(lengthAt, readU32(await disk.read(path, lengthAt, LENGTH_BYTES), 0))
-  const block = readBlock(await disk.read(path, lengthAt - length, length), 0, ~salt >>> 0)
-  if (block?.first !== file.upTo) throw damagedKept(disk, file)
+  const bytes = await disk.read(path, lengthAt - length, length)
+  const block = bytes.length < BLOCK_HEADER_BYTES ? undefined : readBlock(bytes, 0, readU32(bytes, 0))
+  if (block?.first !== Number.parseInt(entry.name, 10)) throw damagedKept(disk, entry)
   const { spans, views, end } = tutti.KeptIndex.decode(block.records[0].body)
   const stateOf = (state: unknown): ReadState => {
-    const { index, view, ms, timeIndex } = state as tutti.KeptState
-    return { index, view: views[view], time: { ms, index: timeIndex } }
+    const { index, view, ms, timeIndex, laterTimes } = state as tutti.KeptState
+    const later = (laterTimes as tutti.TimeMark[]).map(({ ms, index }) => ({ ms, index }))
+    return { index, view: views[view], times: ms > 0 ? [{ ms, index: timeIndex }, ...later] : [] }
   }
-  return {
+  const index = {
     spans: (spans as tutti.KeptSpan[]).map(({ offset, bytes, first, end, after, last, firstMs, start }) => ({
       ...{ offset, bytes, first, end, after, last, firstMs },
       start: stateOf(start),
     })),
     end: stateOf(end),
   }
+  return [fileOf(entry, index, ~readU32(bytes, 0) >>> 0), index]
 }

@@ -1,4 +1,4 @@
-import type { TimeMark } from '../../base/archive.js'
+import type { Position } from '../../base/archive.js'
 import { attempt } from '../../base/errors.js'
 import type { LogRecord } from '../../base/ports.js'
 import { tutti } from '../../wire/generated/control.js'
@@ -7,12 +7,12 @@ import { MESSAGES_HEAD_BYTES, messagesHead } from '../messages-record.js'
 import { RECORD_TYPES } from '../record.js'
 import type { Segment } from '../scan.js'
 import { TIME_BYTES, timeIn } from '../time-record.js'
-import { type ReadState, type Span, timeAfter } from './span.js'
+import { positionIn, type ReadState, type Span, viewIn } from './span.js'
+import { type Times, upTo, withMark } from './times.js'
 
 const SPAN_BYTES = 1 << 20
 /** Stands for the view of the messages with which a trimmed log begins, until the scan has ended. */
 const FIRST_VIEW = new Uint8Array()
-const NO_TIME: TimeMark = { ms: 0, index: 0 }
 
 export interface SegmentSpan extends Span {
   readonly segment: Segment
@@ -32,30 +32,37 @@ export interface BlockPlace {
 export class SpanIndex {
   /** From the oldest to the newest. */
   spans: SegmentSpan[] = []
-  time = NO_TIME
-  /** The index up to which the kept files have the earlier messages. Undefined if they are of another history. */
-  #keptUpTo: number | undefined
+  /** Those from before the history began again. They may be the last copy of their messages. */
+  retired: SegmentSpan[] = []
+  times: Times = []
   /** As in `ReadState`. No record belongs to a span before both are known. */
   #index = -1
   #view: Uint8Array | undefined = FIRST_VIEW
   /** The span to which the next record belongs, if it lies in the same segment. */
   #open: SegmentSpan | undefined
+  /** By the number of a staged cut: the state before it, to which its undoing returns. */
+  readonly #replaced = new Map<number, ReadState>()
+  #decoded: { readonly view: Uint8Array; readonly tag: number } | undefined
 
-  /** Whether the first span follows the last kept file. */
-  get followsKept(): boolean {
-    return this.#keptUpTo !== undefined
+  /** Where the spans begin, or will begin. */
+  get start(): Position | undefined {
+    const [first] = this.spans
+    const [view, index] = first === undefined ? [this.#view, this.#index] : [first.start.view, first.after]
+    if (view === undefined || view === FIRST_VIEW || index < 0) return undefined
+    if (this.#decoded?.view !== view) this.#decoded = { view, tag: positionIn(view, index).tag }
+    return { tag: this.#decoded.tag, index }
   }
 
   /** The first segment follows a kept file that ends like this. */
-  resume({ index, view, time }: ReadState, keptUpTo: number): void {
+  resume({ index, view, times }: ReadState): void {
     this.#begin(index, view)
-    this.time = time
-    this.#keptUpTo = keptUpTo
+    this.times = times
   }
 
   /** @param view  that of the messages before the first record of a view, if a checkpoint names it */
   onScanned(view: Uint8Array | undefined): void {
     const lacksView = ({ start }: Span): boolean => start.view === FIRST_VIEW
+    this.retired = this.retired.filter(span => !lacksView(span))
     if (view === undefined) this.spans = this.spans.filter(span => !lacksView(span))
     else for (const span of this.spans.filter(lacksView)) span.start = { ...span.start, view }
     if (this.#view === FIRST_VIEW) this.#view = view
@@ -72,10 +79,11 @@ export class SpanIndex {
       return this.#onMessages(place, number, body)
     const span = this.#extend(place, number)
     const cut = type === RECORD_TYPES.cut ? attempt(() => tutti.CutRecord.decode(body)) : undefined
-    if (cut !== undefined) this.#onCut(cut)
+    if (cut !== undefined) this.#onCut(number, cut)
     else if (type === RECORD_TYPES.time && body.length === TIME_BYTES && span !== undefined) {
-      this.time = timeAfter(this.time, timeIn(body), this.#index)
-      span.firstMs ||= this.time.ms
+      const mark = upTo(timeIn(body), this.#index)
+      this.times = withMark(this.times, mark)
+      span.firstMs ||= mark.ms
     }
   }
 
@@ -83,20 +91,23 @@ export class SpanIndex {
   of(segment: Segment): { readonly spans: readonly Span[]; readonly end: ReadState } | undefined {
     const spans = this.spans.filter(span => span.segment === segment)
     if (spans.length === 0) return undefined
-    return { spans, end: this.spans[spans.length]?.start ?? { index: this.#index, view: this.#view!, time: this.time } }
+    return { spans, end: this.spans[spans.length]?.start ?? this.#state }
   }
 
-  /** That segment and all before it are gone. @param isKept  it is the last kept file now */
-  release({ first }: Segment, isKept: boolean): void {
-    const gone = this.spans.findLast(({ segment }) => segment.first <= first)
+  /** That segment and all before it are gone. */
+  release({ first }: Segment): void {
     this.spans = this.spans.filter(({ segment }) => segment.first > first)
-    this.#keptUpTo = isKept ? gone?.last : undefined
+    this.retired = this.retired.filter(({ segment }) => segment.first > first)
   }
 
   /** The segments before these are lost. */
   keepOnly(segments: readonly Segment[]): void {
-    const lost = this.spans.findLast(({ segment }) => !segments.includes(segment))
-    if (lost !== undefined) this.release(lost.segment, false)
+    const lost = [...this.retired, ...this.spans].findLast(({ segment }) => !segments.includes(segment))
+    if (lost !== undefined) this.release(lost.segment)
+  }
+
+  get #state(): ReadState {
+    return { index: this.#index, view: this.#view!, times: this.times }
   }
 
   #onMessages(place: BlockPlace, number: number, body: Uint8Array): void {
@@ -110,8 +121,12 @@ export class SpanIndex {
   #onView(place: BlockPlace, number: number, body: Uint8Array): void {
     const record = attempt(() => tutti.ViewRecord.decode(body))
     if (record === undefined || decodeView(record.view) === undefined) return this.#begin(-1, undefined)
-    if (record.index > this.#index || this.#view === undefined) this.#begin(record.index, body)
-    else if (this.#view === FIRST_VIEW) {
+    if (this.#view === undefined) this.#begin(record.index, body)
+    else if (record.index > this.#index) {
+      // A checkpoint has replaced the last messages of the view before. A cursor may lie right after them.
+      const isBefore = this.#view !== FIRST_VIEW && viewIn(this.#view).index <= record.index
+      this.#begin(record.index, isBefore ? this.#view : body)
+    } else if (this.#view === FIRST_VIEW) {
       // The spans before this record may have to go.
       this.#open = undefined
       this.#view = body
@@ -120,28 +135,29 @@ export class SpanIndex {
     this.#view = body
   }
 
-  /** A replacement that is undone does not bring the history back, which was too old for the group anyway. */
-  #onCut({ index, undoes }: tutti.CutRecord): void {
+  #onCut(number: number, { index, staged, undoes }: tutti.CutRecord): void {
+    if (this.#replaced.has(undoes)) return this.resume(this.#replaced.get(undoes)!)
+    if (staged && this.#index >= 0 && this.#view?.length) this.#replaced.set(number, this.#state)
     if (index === 0 || undoes > 0) return this.#begin(-1, undefined)
-    if (index < (this.#keptUpTo ?? this.spans[0]?.after ?? 0)) return this.#begin(-1, this.#view)
-    const before = ({ ms, index: marked }: TimeMark): TimeMark => ({ ms, index: Math.min(marked, index) })
+    const before = (times: Times): Times => times.map(mark => upTo(mark, index))
     this.#index = Math.min(this.#index, index)
-    this.time = before(this.time)
+    this.times = before(this.times)
     // Every segment keeps a span, so that the kept files have no gap.
     this.spans = this.spans.map(span => {
       const { after, start } = span
-      return after > index ? { ...span, bytes: 0, after: index, start: { ...start, time: before(start.time) } } : span
+      return after > index ? { ...span, bytes: 0, after: index, start: { ...start, times: before(start.times) } } : span
     })
     for (const span of this.spans) span.last = Math.min(span.last, index)
     this.#open = undefined
   }
 
   #begin(index: number, view: Uint8Array | undefined): void {
+    this.retired.push(...this.spans)
     this.spans = []
-    this.time = NO_TIME
+    this.times = []
     this.#index = index
     this.#view = view
-    this.#keptUpTo = this.#open = undefined
+    this.#open = undefined
   }
 
   /** Adds a record to the last span, or to a new one. */
@@ -150,7 +166,7 @@ export class SpanIndex {
     if (index < 0 || view === undefined) return undefined
     let span = this.#open
     if (span?.segment !== segment || offset - span.offset >= SPAN_BYTES) {
-      const start = { index, view, time: this.time }
+      const start = this.#state
       span = { segment, offset, bytes, first: number, end: number, after: index, last: index, start, firstMs: 0 }
       this.spans.push(span)
       this.#open = span

@@ -1,10 +1,11 @@
-import type { ArchivedView, ArchiveEntry, Passage, TimeMark } from '../../base/archive.js'
+import type { ArchivedView, ArchiveEntry, Passage, Position, TimeMark } from '../../base/archive.js'
 import { tutti } from '../../wire/generated/control.js'
 import { decodeView } from '../../wire/view-codec.js'
 import { readBlock } from '../block.js'
 import { messagesHead } from '../messages-record.js'
 import { RECORD_TYPES } from '../record.js'
 import { timeIn } from '../time-record.js'
+import { type Times, trustedMark, upTo, withMark } from './times.js'
 
 /** What a reader knows between two records. */
 export interface ReadState {
@@ -12,7 +13,7 @@ export interface ReadState {
   readonly index: number
   /** The body of the last record of a view. */
   readonly view: Uint8Array
-  readonly time: TimeMark
+  readonly times: Times
 }
 
 /** Consecutive records of one file, which can be read without the ones before them. */
@@ -36,18 +37,23 @@ export function viewIn(body: Uint8Array): ArchivedView {
   return { view: decodeView(view)!, index }
 }
 
-/** A clock that was set back must not make new messages look old. */
-export const timeAfter = (before: TimeMark, { ms, index }: TimeMark, lastIndex: number): TimeMark => ({
-  ms: Math.max(ms, before.ms),
-  index: Math.max(before.index, Math.min(index, lastIndex)),
-})
+/** @param view  the body of its record */
+export const positionIn = (view: Uint8Array, index: number): Position => ({ tag: viewIn(view).view.tag, index })
+
+export const isSamePosition = (a: Position, b: Position): boolean => a.tag === b.tag && a.index === b.index
+
+/** What the index tells about the time of the messages before a span, and then what its first time record adds. */
+export function marksOf({ start: { times }, firstMs, after }: Span, nowMs: number): TimeMark[] {
+  const known = firstMs > 0 ? [times, withMark(times, { ms: firstMs, index: after })] : [times]
+  return known.flatMap(each => trustedMark(each, nowMs) ?? [])
+}
 
 /** Returns undefined if a block is damaged. @param bytes  the blocks of the span */
 export function passageOf(span: Span, bytes: Uint8Array, salt: number): Passage | undefined {
   const { after, last } = span
   const first = viewIn(span.start.view)
   const entries: ArchiveEntry[] = []
-  let [view, time, position] = [first.view, span.start.time, after]
+  let [view, position] = [first.view, after]
   for (let at = 0; at < span.bytes;) {
     const block = readBlock(bytes, at, salt)
     if (block === undefined) return undefined
@@ -58,19 +64,18 @@ export function passageOf(span: Span, bytes: Uint8Array, salt: number): Passage 
       if (type === RECORD_TYPES.messages) {
         const { index, count } = messagesHead(record)
         const end = Math.min(index + count - 1, last)
+        position = Math.max(position, index - 1)
         if (end > position) entries.push({ type: 'messages', view, body, after: position, last: end })
         position = Math.max(position, end)
-      } else if (type === RECORD_TYPES.time) {
-        time = timeAfter(time, timeIn(body), position)
-        entries.push({ type: 'time', ...time })
-      } else if (type === RECORD_TYPES.view) {
+      } else if (type === RECORD_TYPES.time) entries.push({ type: 'time', ...upTo(timeIn(body), last) })
+      else if (type === RECORD_TYPES.view) {
         const next = viewIn(body)
         if (next.index <= last) entries.push({ type: 'view', ...next })
         view = next.view
       }
     }
   }
-  return { after, last, first, entries }
+  return { after, last, first, times: span.start.times, entries }
 }
 
 /** The views of a passage, each with the index of its last message there. */

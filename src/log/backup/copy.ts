@@ -1,13 +1,15 @@
+import type { Excerpt, Position } from '../../base/archive.js'
 import { TuttiError } from '../../base/errors.js'
 import type { LogEntry } from '../../base/ports.js'
 import { tutti } from '../../wire/generated/control.js'
 import { type AgreedView, encodeView } from '../../wire/view-codec.js'
+import { encodeExcerpt, startOf } from '../archive/excerpt.js'
 import { lastState } from '../checkpoint-state.js'
 import { history } from '../history.js'
 import type { LogReader } from '../log-reader.js'
 import type { LoggedView, PersistentState } from '../persistent-state.js'
-import { encodeRecord } from '../record.js'
-import { CHECKPOINT_PART, encodeBackup, HEADER } from './format.js'
+import { encodeRecord, RECORD_TYPES } from '../record.js'
+import { CHECKPOINT_PART, EXCERPT, encodeBackup, HEADER } from './format.js'
 
 export interface CopySource {
   readonly group: string
@@ -17,6 +19,8 @@ export interface CopySource {
   readonly timeOfDayMs: number
   /** Resolves when all records that `persisted` has taken so far can be read. */
   whenReadable?(): Promise<void>
+  /** See `LogArchive.before`. Without it, the backup has no history. The log may be trimmed from the first call on. */
+  readonly before?: ((position: Position) => Promise<Excerpt | undefined>) | undefined
   /**
    * The member is about to remove the messages above `after`. With `beginsAfter`, only the messages above that are
    * copied.
@@ -25,13 +29,14 @@ export interface CopySource {
 }
 
 /**
- * The bytes of a backup: the last checkpoint of a log, and the views and messages since then. Nothing that belongs to
- * the log's own member is copied, such as its votes and incarnations.
+ * The bytes of a backup: the last checkpoint of a log, the views and messages since then, and the earlier history from
+ * its newest part to its oldest. Nothing that belongs to the log's own member is copied, such as its votes.
  */
-export const copyLog = (source: CopySource): AsyncGenerator<Uint8Array> => encodeBackup(entriesOf(source))
+export const copyLog = (source: CopySource): AsyncGenerator<Uint8Array> =>
+  encodeBackup(entriesOf(source), source.before ? 2 : 1)
 
 async function* entriesOf(source: CopySource): AsyncGenerator<LogEntry> {
-  const { group, log, persisted, timeOfDayMs, whenReadable, removal } = source
+  const { group, log, persisted, timeOfDayMs, whenReadable, removal, before } = source
   const checkpoint = removal?.beginsAfter === undefined ? await lastState(log, persisted) : undefined
   const after = checkpoint === undefined ? (removal?.beginsAfter ?? 0) : checkpoint.states.index - checkpoint.states.lag
   const { index, checkpointIndex, validViews } = persisted
@@ -50,10 +55,14 @@ async function* entriesOf(source: CopySource): AsyncGenerator<LogEntry> {
 
   // The views come from memory, because the record of the first one may be gone.
   let position = after
-  for await (const entries of position < index ? history(log, persisted, views[0].number) : []) {
+  let start: Position = { tag: views[0].view.tag, index: after }
+  const reading = { hasTimes: before !== undefined }
+  for await (const entries of position < index ? history(log, persisted, views[0].number, Infinity, reading) : []) {
     for (const { record, messages } of entries) {
       if (position === index) break
+      if (record.type === RECORD_TYPES.time && position > after) yield { type: record.type, body: [record.body] }
       if (messages === undefined || messages.last <= position) continue
+      if (position === after) start = { ...start, index: messages.index - 1 }
       while (views.length > 0 && views[0].number < record.number) yield viewEntry(views.shift()!)
       yield { type: record.type, body: [record.body] }
       position = messages.last
@@ -61,6 +70,9 @@ async function* entriesOf(source: CopySource): AsyncGenerator<LogEntry> {
     if (position === index) break
   }
   yield* views.map(viewEntry)
+
+  for (let excerpt = await before?.(start); excerpt !== undefined; excerpt = await before!(startOf(excerpt)))
+    yield { type: EXCERPT, body: [encodeExcerpt(excerpt)] }
 }
 
 const viewEntry = ({ view, index }: LoggedView): LogEntry =>

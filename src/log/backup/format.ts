@@ -4,10 +4,11 @@ import { BLOCK_HEADER_BYTES, blockBytes, encodeBlock, readBlock } from '../block
 
 /*
  * A backup is one file: the line "tutti backup 1", and blocks as in a log. An empty block ends it. Its records are a
- * header, the parts of a checkpoint, and views and messages (docs/internals/log-format.md, "Backups").
+ * header, the parts of a checkpoint, and views and messages. Version 2 adds times and the history
+ * (docs/internals/log-format.md, "Backups").
  */
 const SIGNATURE = 'tutti backup '
-const FIRST_LINE = `${SIGNATURE}1\n`
+const FIRST_LINES = { 1: `${SIGNATURE}1\n`, 2: `${SIGNATURE}2\n` }
 const SALT = 0x74757462
 /** A block ends with the record that brings it to this size. */
 const BLOCK_BYTES = 262_144
@@ -17,10 +18,12 @@ export const HEADER = 128
 export const CHECKPOINT_PART = 129
 /** The first record of the backup of a Byzantine group. */
 export const BYZANTINE_HEADER = 130
+/** An `Excerpt` of the history. It ends where the records before it begin. */
+export const EXCERPT = 133
 
 /** The bytes of a backup with these records. */
-export async function* encodeBackup(entries: AsyncIterable<LogEntry>): AsyncGenerator<Uint8Array> {
-  yield Buffer.from(FIRST_LINE)
+export async function* encodeBackup(entries: AsyncIterable<LogEntry>, version: 1 | 2 = 1): AsyncGenerator<Uint8Array> {
+  yield Buffer.from(FIRST_LINES[version])
   let next = 1
   let batch: LogEntry[] = []
   let bytes = 0
@@ -49,7 +52,7 @@ export async function* encodeBackup(entries: AsyncIterable<LogEntry>): AsyncGene
 export async function* decodeBackup(chunks: AsyncIterable<Uint8Array>, name: string): AsyncGenerator<LogRecord> {
   const input = new Input(chunks)
   try {
-    checkFirstLine(Buffer.from(await input.take(FIRST_LINE.length)).toString('latin1'), name)
+    checkFirstLine(Buffer.from(await input.take(FIRST_LINES[1].length)).toString('latin1'), name)
     for (let next = 1; ;) {
       const { offset } = input
       const head = await input.peek(BLOCK_HEADER_BYTES)
@@ -71,8 +74,10 @@ export async function* decodeBackup(chunks: AsyncIterable<Uint8Array>, name: str
 }
 
 function checkFirstLine(line: string, name: string): void {
-  if (line === FIRST_LINE) return
-  if (FIRST_LINE.startsWith(line)) throw damaged(name, `is incomplete: it ends after ${line.length} bytes`)
+  const known = Object.values(FIRST_LINES)
+  if (known.includes(line)) return
+  if (known.some(whole => whole.startsWith(line)))
+    throw damaged(name, `is incomplete: it ends after ${line.length} bytes`)
   if (line.startsWith(SIGNATURE))
     throw new TuttiError('ERR_TUTTI_UNSUPPORTED', `A later release has written the backup ${name}: update tutti.`)
   throw optionError(`${name} is not a file that \`tutti backup\` has written.`)

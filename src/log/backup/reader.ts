@@ -1,10 +1,12 @@
+import type { Excerpt } from '../../base/archive.js'
 import { optionError } from '../../base/errors.js'
 import type { LogRecord } from '../../base/ports.js'
 import { tutti } from '../../wire/generated/control.js'
 import { type AgreedView, decodeView } from '../../wire/view-codec.js'
+import { decodeExcerpt } from '../archive/excerpt.js'
 import { MESSAGES_HEAD_BYTES, messagesHead } from '../messages-record.js'
 import { typeOf } from '../record.js'
-import { BYZANTINE_HEADER, CHECKPOINT_PART, damaged, decodeBackup, HEADER } from './format.js'
+import { BYZANTINE_HEADER, CHECKPOINT_PART, damaged, decodeBackup, EXCERPT, HEADER } from './format.js'
 
 /** What a backup contains. */
 export interface BackupSummary {
@@ -13,6 +15,8 @@ export interface BackupSummary {
   readonly takenAtMs: number
   /** Index of the last message. */
   readonly index: number
+  /** Index of the first message that a subscription with `from` can read after a restore. Absent for a Byzantine group. */
+  readonly firstIndex?: number
   /**
    * Only for a Byzantine group: the digest of a checkpoint for which the log had no signatures. A restore needs it as
    * `trustCheckpoint`.
@@ -21,9 +25,10 @@ export interface BackupSummary {
 }
 
 /**
- * A backup that is being read: first its checkpoint, then its records. Damage shows only when the reading reaches it.
+ * A backup that is being read: its checkpoint, its records, and then its history. Damage shows only when the reading reaches it.
  */
 export interface OpenBackup {
+  /** Its `firstIndex` is final once the history has been read. */
   readonly summary: BackupSummary
   /** The last view in the backup. */
   readonly view: AgreedView
@@ -33,8 +38,10 @@ export interface OpenBackup {
   } | null
   /** See `BackupHeader`. */
   readonly removal: { readonly after: number; readonly beginsAfter: number }
-  /** Views and messages. */
+  /** Views, messages and times. */
   readonly records: AsyncIterable<LogRecord>
+  /** From the newest part to the oldest. */
+  readonly history: AsyncGenerator<Excerpt, undefined>
 }
 
 /** Reads only the beginning of the backup. @throws TuttiError  see `decodeBackup` */
@@ -52,28 +59,42 @@ export async function openBackup(bytes: AsyncIterable<Uint8Array>, name: string)
   if (header === undefined || view === undefined) throw damaged(name, 'has no valid header')
   const { group, takenAt, index, checkpoint, removedAfter, beginsAfter } = header
   next = await all.next()
+  const after = (checkpoint?.index ?? 0) - (checkpoint?.lag ?? 0)
+  const summary = { group, takenAtMs: takenAt, index, firstIndex: after + 1 }
 
   async function* chunks(): AsyncGenerator<Uint8Array> {
     for (; next.value?.type === CHECKPOINT_PART; next = await all.next()) yield next.value.body
   }
   async function* records(): AsyncGenerator<LogRecord> {
-    let position = (checkpoint?.index ?? 0) - (checkpoint?.lag ?? 0)
-    for (; !next.done; next = await all.next()) {
+    let position = after
+    for (; !next.done && next.value.type !== EXCERPT; next = await all.next()) {
       const record = next.value
       if (typeOf(record) === 'messages' && record.body.length >= MESSAGES_HEAD_BYTES) {
         const head = messagesHead(record)
         position = head.index + head.count - 1
-      } else if (typeOf(record) !== 'view') throw damaged(name, `has a record of the unknown type ${record.type}`)
+        summary.firstIndex = Math.min(summary.firstIndex, head.index)
+      } else if (typeOf(record) !== 'view' && typeOf(record) !== 'time')
+        throw damaged(name, `has a record of the unknown type ${record.type}`)
       yield record
     }
     if (position !== index) throw damaged(name, `ends at message ${position} instead of ${index}`)
   }
+  async function* history(): AsyncGenerator<Excerpt, undefined> {
+    for (; !next.done; next = await all.next()) {
+      const excerpt = next.value.type === EXCERPT ? decodeExcerpt(next.value.body) : undefined
+      if (excerpt?.last !== summary.firstIndex - 1)
+        throw damaged(name, `has a gap before message ${summary.firstIndex}`)
+      summary.firstIndex = excerpt.after + 1
+      yield excerpt
+    }
+  }
   return {
-    summary: { group, takenAtMs: takenAt, index },
+    summary,
     view,
     checkpoint: checkpoint ? { header: checkpoint, chunks: chunks() } : null,
     removal: { after: removedAfter, beginsAfter },
     records: records(),
+    history: history(),
   }
 }
 
@@ -90,7 +111,7 @@ export async function openWholeBackup(bytes: AsyncIterable<Uint8Array>, name: st
 
 /** Reads a whole backup, and so checks it. @throws TuttiError  see `decodeBackup` */
 export async function verifyBackup(bytes: AsyncIterable<Uint8Array>, name: string): Promise<BackupSummary> {
-  const { summary, checkpoint, records } = await openWholeBackup(bytes, name)
-  for (const part of [checkpoint?.chunks ?? [], records]) for await (const _ of part);
+  const { summary, checkpoint, records, history } = await openWholeBackup(bytes, name)
+  for (const part of [checkpoint?.chunks ?? [], records, history]) for await (const _ of part);
   return summary
 }

@@ -3,6 +3,7 @@ import { createReadStream, existsSync, readdirSync, rmSync } from 'node:fs'
 import { chmod, lstat, mkdir, open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { optionError, TuttiError } from '../../base/errors.js'
+import { KEPT_FOLDER, keptPath } from '../../log/archive/kept-file.js'
 import { type BackupSummary, verifyBackup } from '../../log/backup/reader.js'
 import { type Disk, naming } from '../../log/disk.js'
 import { GUARD, isLogFile } from '../../log/segment.js'
@@ -146,7 +147,8 @@ const removeNow = (path: string): void => rmSync(path, { recursive: true, force:
  * none that looks whole.
  */
 async function moveUp(disk: Disk, draft: string): Promise<void> {
-  for (const name of [GUARD, ...(await readdir(draft)).filter(isLogFile).sort().reverse()]) {
+  const kept = existsSync(join(draft, KEPT_FOLDER)) ? await readdir(join(draft, KEPT_FOLDER)) : []
+  for (const name of [GUARD, ...kept.map(keptPath), ...(await readdir(draft)).filter(isLogFile).sort().reverse()]) {
     await disk.rename(join(DRAFT, name), name)
     await disk.sync()
   }

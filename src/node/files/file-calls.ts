@@ -13,7 +13,7 @@ export interface PlainCalls {
   fstat(fd: number): Status
   stat(path: string): Status
   lstat(path: string): Status
-  statfs(path: string): Pick<StatsFs, 'bsize' | 'blocks'>
+  statfs(path: string): Pick<StatsFs, 'bsize' | 'blocks' | 'bavail'>
   readdir(path: string): string[]
   mkdir(path: string, options: { recursive: true; mode: number }): string | undefined
   rename(from: string, to: string): void

@@ -169,10 +169,10 @@ class FileDisk implements Disk {
     return (await this.#calls.call('stat', join(this.path, name))).size
   }
 
-  async volumeBytes(): Promise<number> {
-    const { bsize, blocks } = await this.#calls.call('statfs', this.path)
+  async freeBytes(): Promise<number> {
+    const { bsize, blocks, bavail } = await this.#calls.call('statfs', this.path)
     // Some network file systems report no size.
-    return bsize * blocks || Number.POSITIVE_INFINITY
+    return blocks > 0 ? bsize * bavail : Number.POSITIVE_INFINITY
   }
 
   async sync(): Promise<void> {

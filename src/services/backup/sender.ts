@@ -1,8 +1,10 @@
+import type { Excerpt, Position } from '../../base/archive.js'
 import { copyLog } from '../../log/backup/copy.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import type { Checkpointer } from '../checkpoint/checkpointer.js'
 import { chunksOf } from '../chunks.js'
+import { isSelectable } from '../feed/readable.js'
 import { pack } from '../msgpack/index.js'
 import { type TransferFormat, TransferSender } from '../transfer-sender.js'
 import type { BackupAnswer } from './messages.js'
@@ -22,9 +24,15 @@ export class BackupSender {
   readonly #chunks: AsyncGenerator<Uint8Array>
   #isOver = false
 
-  constructor(channel: ServiceChannel, to: string, context: MemberContext, checkpoints?: Checkpointer) {
+  constructor(
+    channel: ServiceChannel,
+    to: string,
+    context: MemberContext,
+    hasHistory: boolean,
+    checkpoints?: Checkpointer,
+  ) {
     this.#sender = new TransferSender(channel, to, BACKUP_TRANSFER, () => !this.#isOver)
-    this.#chunks = chunksOf(bytesOf(context, checkpoints), context, this.#sender.partBytes())
+    this.#chunks = chunksOf(bytesOf(context, hasHistory, checkpoints), context, this.#sender.partBytes())
   }
 
   /** Sends the next batch. Never rejects. */
@@ -53,11 +61,17 @@ export class BackupSender {
 
 async function* bytesOf(
   { journal, options, clock }: MemberContext,
+  hasHistory: boolean,
   checkpoints?: Checkpointer,
 ): AsyncGenerator<Uint8Array> {
   if (journal === undefined) throw new Error('it keeps no log')
   if (journal.isIncomplete) throw new Error('it has not received all of the log yet')
   const release = journal.retain()
+  const { archive } = journal.port
+  const before = (position: Position): Promise<Excerpt | undefined> => {
+    release()
+    return archive!.before(position, isSelectable)
+  }
   try {
     // A checkpoint that is under way may replace the file of the last one.
     await checkpoints!.idle
@@ -66,6 +80,7 @@ async function* bytesOf(
       log: journal.port,
       persisted: journal.persisted,
       timeOfDayMs: clock.timeOfDay(),
+      before: hasHistory && archive !== undefined ? before : undefined,
       whenReadable: () => journal.whenWritten(journal.last),
     })
   } finally {

@@ -3,6 +3,7 @@ import { TuttiError } from '../../base/errors.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { Service } from '../../runtime/service.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
+import { BACKFILL, hasFeature } from '../../wire/features.js'
 import type { Checkpointer } from '../checkpoint/checkpointer.js'
 import { EarlyMessages } from '../early-messages.js'
 import { Inbox } from '../inbox.js'
@@ -33,7 +34,7 @@ export class Backups implements Service {
   }
 
   /** The bytes of a backup of that member's log, one backup at a time. @throws TuttiError  ERR_TUTTI_STATE */
-  async *fetch(name: string): AsyncGenerator<Uint8Array> {
+  async *fetch(name: string, hasHistory: boolean): AsyncGenerator<Uint8Array> {
     const from = this.#context.view?.members.find(member => member.name === name)?.incarnation
     if (from === undefined) throw failure(name, 'it has left')
     const inbox = new Inbox<BackupAnswer>()
@@ -44,7 +45,8 @@ export class Backups implements Service {
       )
     }
     this.#download = { from, inbox }
-    request(['begin'])
+    const { latestView } = this.#context
+    request([hasHistory && latestView !== null && hasFeature(latestView, BACKFILL) ? 'all' : 'begin'])
     for await (const answer of inbox) {
       if (answer[0] === 'failed') throw failure(name, answer[1])
       if (answer[0] === 'end') return
@@ -60,14 +62,14 @@ export class Backups implements Service {
       sender.end()
       this.#senders.delete(to)
     }
-    for (const [to] of this.#early.takeAll()) if (!isGone(to)) this.#begin(to)
+    for (const [to, request] of this.#early.takeAll()) if (!isGone(to)) this.#begin(to, request)
     if (this.#download !== undefined && isGone(this.#download.from)) this.#fail('it has left')
   }
 
   onTold({ from: { incarnation }, data }: Message<'told'>): void {
     const message = FORMAT.read(data)
     if (message === null) this.#channel.countMalformed()
-    else if (message[0] === 'begin') this.#begin(incarnation)
+    else if (message[0] === 'begin' || message[0] === 'all') this.#begin(incarnation, message)
     else if (message[0] === 'more') this.#senders.get(incarnation)?.more()
     else if (this.#download?.from === incarnation) this.#download.inbox.add([message])
   }
@@ -79,10 +81,10 @@ export class Backups implements Service {
     this.#fail('the connection to the group was lost')
   }
 
-  #begin(to: string): void {
-    if (this.#context.member(to) === undefined) return this.#early.replace(to, ['begin'])
+  #begin(to: string, request: BackupRequest): void {
+    if (this.#context.member(to) === undefined) return this.#early.replace(to, request)
     this.#senders.get(to)?.end()
-    const sender = new BackupSender(this.#channel, to, this.#context, this.#checkpoints)
+    const sender = new BackupSender(this.#channel, to, this.#context, request[0] === 'all', this.#checkpoints)
     this.#senders.set(to, sender)
     sender.more()
   }

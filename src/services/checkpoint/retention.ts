@@ -4,28 +4,31 @@ import type { ClockPort } from '../../base/ports.js'
 import { sizeText } from '../../base/prose.js'
 import { warn } from '../../runtime/logger.js'
 import type { CheckedOptions } from '../../runtime/options.js'
+import type { Feed } from '../feed/service.js'
 
 /** The default of `log.keepMs`. */
 const KEEP_MS = 86_400_000
 
 /**
  * The retention that the options ask for. It warns once of each cause that shortens the history.
- * @param isRead  whether a subscription has read from this log
+ * @param feed  undefined in a Byzantine group, whose log has no history
  */
 export function retentionOf(
   options: CheckedOptions,
   clock: Pick<ClockPort, 'timeOfDay'>,
-  isRead: () => boolean,
+  feed: () => Pick<Feed, 'isUsed' | 'backfill'> | undefined,
 ): Retention {
   const { keepMs, keepBytes } = options.log ?? {}
   const reported = new Set<Shortening['cause']>()
   return {
     keepMs: keepMs ?? KEEP_MS,
     keepBytes,
+    isReadable: messages => feed()!.backfill.isReadable(messages),
     timeOfDay: () => clock.timeOfDay(),
     onShortened(shortening) {
+      if (shortening.cause === 'failure') feed()?.backfill.onShortened()
       // Every busy group reaches the default size, even if nobody wants its history.
-      const isExpected = shortening.cause === 'size' && (keepMs ?? keepBytes) === undefined && !isRead()
+      const isExpected = shortening.cause === 'size' && (keepMs ?? keepBytes) === undefined && !feed()?.isUsed
       if (isExpected || reported.has(shortening.cause)) return
       reported.add(shortening.cause)
       const problem = 'subscriptions with `from` cannot read as far back in this log as log.keepMs asks'

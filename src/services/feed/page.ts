@@ -45,13 +45,7 @@ export class PageWriter {
 
   /** @param messages  each after its length */
   add(place: number, index: number, count: number, messages: Uint8Array): void {
-    const at = this.bytes
-    this.bytes += RUN_HEAD_BYTES + messages.length
-    if (this.bytes > this.#buffer.length) {
-      const larger = this.#memory.take(this.bytes)
-      this.#buffer.copy(larger, 0, 0, at)
-      this.#buffer = larger
-    }
+    const at = this.#grow(RUN_HEAD_BYTES + messages.length)
     const runs = this.#buffer
     writeU32(runs, at, place)
     writeU32(runs, at + 4, count)
@@ -63,8 +57,27 @@ export class PageWriter {
     return ['page', tag, index, this.#sources]
   }
 
+  /** Takes an excerpt in place of runs. */
+  carry(excerpt: Uint8Array): FeedAnswer {
+    const at = this.#grow(excerpt.length)
+    this.#buffer.set(excerpt, at)
+    return ['excerpt']
+  }
+
   release(): void {
     this.#memory.give(this.#buffer)
+  }
+
+  /** Returns the offset of the new bytes. */
+  #grow(bytes: number): number {
+    const at = this.bytes
+    this.bytes += bytes
+    if (this.bytes > this.#buffer.length) {
+      const larger = this.#memory.take(this.bytes)
+      this.#buffer.copy(larger, 0, 0, at)
+      this.#buffer = larger
+    }
+    return at
   }
 }
 

@@ -1,15 +1,19 @@
+import type { LogArchive } from '../../base/archive.js'
+import { encodeExcerpt } from '../../log/archive/excerpt.js'
 import { isDamage } from '../../log/disk.js'
 import { ReusedMemory } from '../../log/reused-memory.js'
 import { timeRecord } from '../../log/time-record.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL } from '../../runtime/traffic.js'
+import { BACKFILL, hasFeature } from '../../wire/features.js'
 import { splitPart } from '../chunks.js'
 import { MESSAGE, pack, withWriter } from '../msgpack/index.js'
 import { type TransferFormat, TransferSender } from '../transfer-sender.js'
+import type { Backfill } from './backfill.js'
 import { type FeedAnswer, type FeedReply, type FeedRequest, LATER } from './messages.js'
 import { PageWriter } from './page.js'
-import { answerFrom } from './page-reader.js'
+import { answerFrom, lastShared, locate } from './page-reader.js'
 
 /** A server notes the time this long after a message, which is thus how exact a start at a time is. */
 const TIME_MARK_MS = 1_000
@@ -27,9 +31,16 @@ export class FeedServer {
   #markedIndex = 0
   readonly #memory = new ReusedMemory()
 
-  constructor(channel: ServiceChannel, context: MemberContext) {
+  readonly #backfill: () => Pick<Backfill, 'lacking' | 'isReadable'>
+
+  constructor(
+    channel: ServiceChannel,
+    context: MemberContext,
+    backfill: () => Pick<Backfill, 'lacking' | 'isReadable'>,
+  ) {
     this.#channel = channel
     this.#context = context
+    this.#backfill = backfill
   }
 
   onDelivered(): void {
@@ -68,7 +79,7 @@ export class FeedServer {
         writer.write(['part', id, part], MESSAGE)
         return this.#channel.offer(to, writer.view(), CONTROL)
       })
-    const runsParts = answer[0] === 'page' ? [...splitPart(runs, sender.partBytes())] : []
+    const runsParts = answer[0] === 'page' || answer[0] === 'excerpt' ? [...splitPart(runs, sender.partBytes())] : []
     for (const part of [...runsParts, ...splitPart(pack(answer), sender.partBytes())])
       if (!offer(part) && !(await sender.send(format.part(part)))) return
     await sender.send(end())
@@ -76,7 +87,7 @@ export class FeedServer {
 
   /** Never rejects. After a failure the reader asks another server. */
   #answer(request: FeedRequest, page: PageWriter, isWanted = (): boolean => true): Promise<FeedAnswer> {
-    this.isUsed = true
+    this.isUsed ||= request[0] !== 'before'
     const answer = this.#reading
       .then(() => (isWanted() ? this.#read(request, page) : LATER))
       .catch(error => {
@@ -95,10 +106,33 @@ export class FeedServer {
     const archive = journal?.port.archive
     if (journal === undefined || archive === undefined) return LATER
     const isCurrent = (): boolean => !journal.isIncomplete && !stint.signal.aborted && context.latestView !== null
-    if (!isCurrent() || journal.persisted.index < request[3]) return LATER
+    if (!isCurrent() || journal.persisted.index < (request[3] ?? 0)) return LATER
     await journal.whenWritten(journal.last)
-    const answer = await answerFrom(archive, request, page, context)
+    const answer = await this.#explained(archive, request, await this.#answerFrom(archive, request, page))
     return isCurrent() ? answer : LATER
+  }
+
+  async #answerFrom(archive: LogArchive, request: FeedRequest, page: PageWriter): Promise<FeedAnswer> {
+    if (request[0] === 'read') return answerFrom(archive, request, page, this.#context)
+    await archive.opened()
+    if (request[0] === 'locate') {
+      const index = await locate(archive, request[2], this.#context.clock.timeOfDay())
+      if (index !== undefined) return ['located', index]
+    } else {
+      const excerpt = await archive.before({ tag: request[2], index: request[3] }, this.#backfill().isReadable)
+      if (excerpt !== undefined) return page.carry(encodeExcerpt(excerpt))
+    }
+    return ['expired', archive.extent?.index ?? 0]
+  }
+
+  /** Adds to a refusal what the previous release would not understand. */
+  async #explained(archive: LogArchive, [, , start]: FeedRequest, answer: FeedAnswer): Promise<FeedAnswer> {
+    const { latestView } = this.#context
+    if (latestView === null || !hasFeature(latestView, BACKFILL)) return answer
+    if (answer[0] === 'expired') return this.#backfill().lacking(answer[1])
+    if (answer[0] !== 'unknown' || typeof start !== 'object' || start[0] !== 'after') return answer
+    const shared = await lastShared(archive, { tag: start[1], index: start[2] })
+    return shared === undefined ? answer : ['diverged', shared.tag, shared.index]
   }
 
   readonly #markTime = (): void => {

@@ -11,7 +11,7 @@ export type LogRequest =
    * `saved`. The view's tag is needed because a group that was restored from copies uses a view's id again.
    */
   | ['since', lineage: string, view: number, index: number, saved: number, tag: number]
-  /** In place of 'since', from a log with an archive: the joiner has room for that many bytes of kept records. */
+  /** In place of 'since', if the joiner has an application: it has room for that many bytes of kept records. */
   | ['resume', lineage: string, view: number, index: number, saved: number, tag: number, roomBytes: number]
   /** The joiner has dropped messages that came while it received the log: those after index `after`, up to `upTo`. */
   | ['more', after: number, upTo: number]

@@ -54,7 +54,12 @@ test('stats, reports and metrics say how far back a log reaches', async () => {
   const { sim, server, client, publish, reportOf } = await served()
   await publish(1)
   await sim.run(10_000)
-  const history = { index: 0, ageMs: expect.toSatisfy(ms => ms > 9_000 && ms < 20_000), keptBytes: expect.any(Number) }
+  const history = {
+    index: 0,
+    ageMs: expect.toSatisfy(ms => ms > 9_000 && ms < 20_000),
+    keptBytes: expect.any(Number),
+    state: 'whole',
+  }
   expect(server.stats().history).toEqual(history)
   expect(metricsText(server)).toMatch(/^tutti_history_seconds\{.*\} 1\d/m)
   const report = await reportOf(server, client)

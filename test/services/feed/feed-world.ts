@@ -1,4 +1,5 @@
 import { TopicBus } from 'tutti/bus'
+import { ReplicatedMap } from 'tutti/map'
 import { World } from '../../setup/world.js'
 
 /** Three servers like those of `tutti serve`, which write a checkpoint every 20 kB, and their clients. */
@@ -40,8 +41,15 @@ export class FeedWorld extends World {
     await this.run(100)
   }
 
+  /** Overwrites one entry of a map with that many bytes in all. */
+  async overwrite(bytes, name = 'publisher') {
+    this.map ??= await this.until(ReplicatedMap.open(this.groups[name], 'sessions'))
+    for (let left = bytes; left > 0; left -= 10_000) await this.until(this.map.set('cart', new Uint8Array(10_000)))
+    await this.run(100)
+  }
+
   keptFilesOf(name) {
-    return [...this.disk(name, 'log').files.keys()].filter(path => path.startsWith('kept/'))
+    return [...this.disk(name, 'log').files.keys()].filter(path => /^kept\/\d/.test(path))
   }
 }
 

@@ -1,7 +1,6 @@
 import { TopicBus } from 'tutti/bus'
 import { describe, expect, test } from 'vitest'
-import { damageFile } from '../../../campaigns/damage.js'
-import { allowWarnings, FAULT_WARNINGS, warningsOf } from '../../warnings/warnings.js'
+import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 import { FeedWorld, range, read } from './feed-world.js'
 
 allowWarnings(...FAULT_WARNINGS)
@@ -26,7 +25,7 @@ async function numbersAt(world, name, from = 'start') {
 }
 
 describe('a returning server', () => {
-  test('gets the kept records with their times, and has them after a restart', async () => {
+  test('gets the old messages with their times, and has them after a restart', async () => {
     const world = await withAbsentServer(world => world.run(20_000))
     await world.run(2_000)
     await world.serve('c')
@@ -48,25 +47,49 @@ describe('a returning server', () => {
     expect(await numbersAt(world, 'c')).toEqual(range(1, 100 + count))
   })
 
-  test('gets a checkpoint if it has no room for them', { tags: 'slow' }, async () => {
+  test('fetches only its gap, and nothing that was overwritten', async () => {
+    const world = await withAbsentServer(world => world.overwrite(400_000), 20)
+    const [files, bytes] = [world.keptFilesOf('c'), world.traffic.bytes]
+    await world.serve('c')
+    await world.run(1_000)
+    expect(world.traffic.bytes - bytes).toBeLessThan(200_000)
+    expect(world.keptFilesOf('c')).toEqual(expect.arrayContaining(files))
+    expect(extentOf(world, 'c')).toMatchObject({ index: 0, state: 'whole' })
+    expect(await numbersAt(world, 'c')).toEqual(range(1, 120))
+  })
+
+  test('fetches no more than it has room for', { tags: 'slow' }, async () => {
     const world = await withAbsentServer()
     allowWarnings('TUTTI_HISTORY_SHORT')
     await world.serve('c', { log: { keepBytes: 50_000 } })
     await world.publish(10)
-    expect(extentOf(world, 'c').index).toBeGreaterThan(300)
+    expect(extentOf(world, 'c')).toMatchObject({ index: expect.toSatisfy(index => index > 200), state: 'whole' })
+    expect(extentOf(world, 'c').keptBytes).toBeLessThanOrEqual(50_000)
     expect(await numbersAt(world, 'c')).toEqual(range(1, 410))
   })
 
-  test('gets a checkpoint after all if a kept file is damaged', { tags: 'slow' }, async () => {
-    const world = await withAbsentServer()
-    for (const name of 'ab') damageFile(world.disk(name, 'log'), world.keptFilesOf(name).at(-3), 'corrupted', 0.5)
-    await world.serve('c')
-    await world.publish(10)
-    expect(extentOf(world, 'c').index).toBeGreaterThan(300)
-    expect(await warningsOf('TUTTI_HISTORY_SHORT')).toEqual([expect.stringMatching(/kept\/\d+\.kept is damaged/)])
-    world.crash('a')
-    await world.run(5_000)
-    await world.publish(10)
-    expect((await numbersAt(world, 'c')).slice(-30)).toEqual(range(391, 420))
+  test('that reads the messages of group.send gets those of its gap, in order', async () => {
+    const world = new FeedWorld()
+    const options = {
+      witness: false,
+      state: {
+        snapshot: () => 'state',
+        async restore(chunks) {
+          await Array.fromAsync(chunks)
+        },
+      },
+    }
+    await Promise.all([...'abc'].map(name => world.serve(name, options)))
+    const send = async (first, last) => {
+      for (const n of range(first, last)) await world.until(world.groups.a.send(`${n}`.padEnd(5_000)))
+    }
+    await send(1, 2)
+    await world.leave('c')
+    await world.overwrite(100_000, 'a')
+    await send(3, 20)
+    expect(world.keptFilesOf('a').length).toBeGreaterThan(2)
+    await world.serve('c', options)
+    await world.run(1_000)
+    expect(world.logs.c.map(line => Number(/\d+/.exec(line)))).toEqual(range(1, 20))
   })
 })

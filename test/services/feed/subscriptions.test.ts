@@ -133,7 +133,9 @@ describe('a subscription with `from`', () => {
     await world.run(1_000)
     expect(resumed.numbers).toEqual([302])
     expect(expired).toMatchObject({ numbers: [], error: { code: 'ERR_TUTTI_CURSOR' } })
-    expect(expired.error.message).toMatch(/the logs of a, b and c do not reach back to the cursor .* raise log\.keepMs/)
+    expect(expired.error.message).toMatch(
+      /the logs of a, b and c do not reach back to the cursor .* has reached log\.keepBytes/,
+    )
     expect(await warningsOf('TUTTI_HISTORY_SHORT')).toContainEqual(expect.stringContaining('Raise log.keepBytes'))
   })
 
