@@ -30,7 +30,7 @@ if (isBuilt) alias.push({ find: /^(?:\.\.\/)+((?:src|bench|campaigns)\/.*\.js)$/
  */
 const REAL_TIME = [
   'test/{cli,node,system}/**/*.test.ts',
-  'test/compat/{byzantine-backups,byzantine-logs,format-5,format-6,format-8,format-9*,log-formats,old-logs,payloads}.test.ts',
+  'test/compat/{byzantine-backups,byzantine-logs,format-5,format-6,format-8,format-9*,format-10,log-formats,old-logs,payloads}.test.ts',
   'test/compat/everyday/programs.test.ts',
   'test/integrations/**/*.test.ts',
   'test/log/{backup,processes,repair,tools}.test.ts',
