@@ -62,10 +62,10 @@ describe('a server with an empty disk', () => {
     expect((await resume(world, cursor)).numbers).toEqual(range(2, COUNT))
   })
 
-  test('is not healthy until then, and the others wait for it when they leave', async () => {
+  test('is not healthy until then, and the others wait for it when they leave', { tags: 'slow' }, async () => {
     const { world, cursor } = await withBacklog()
-    await replaceDisk(world, 'c')
     world.shape({ bytesPerMs: 30 }, 'c')
+    await replaceDisk(world, 'c')
     await world.runUntil(() => world.groups.c.hasQuorum)
     expect(healthOf(world.groups.c)).toMatch(/lacks the history before message \d+, and is fetching it/)
     const begin = world.nowMs
@@ -79,7 +79,7 @@ describe('a server with an empty disk', () => {
     expect((await resume(world, cursor, 8_000)).numbers).toEqual(range(2, COUNT + 1))
   })
 
-  test('that makes no progress lets another one leave, which says what may be lost', async () => {
+  test('that makes no progress lets another one leave, which says what may be lost', { tags: 'slow' }, async () => {
     const { world } = await withBacklog()
     await world.leave('b')
     await world.serve('b', { log: { keepBytes: 0 } })
@@ -97,7 +97,9 @@ describe('a server with an empty disk', () => {
   })
 })
 
-test('no message is lost if each server falls behind before the last one has fetched its gap', async () => {
+test('no message is lost if each server falls behind before the last one has fetched its gap', {
+  tags: 'slow',
+}, async () => {
   const { world, cursor } = await withBacklog()
   for (const name of 'abc') {
     world.crash(name, { losesPower: true })
@@ -107,7 +109,7 @@ test('no message is lost if each server falls behind before the last one has fet
   expect((await resume(world, cursor)).numbers).toEqual(range(2, COUNT + 90))
 })
 
-test('a damaged kept file is fetched again', async () => {
+test('a damaged kept file is fetched again', { tags: 'slow' }, async () => {
   const { world } = await withBacklog()
   damageFile(world.disk('c', 'log'), world.keptFilesOf('c')[1], 'corrupted', 0.5)
   const reader = read(new TopicBus(world.groups.c).subscribe('line.*', { from: 'start' }))
@@ -117,7 +119,7 @@ test('a damaged kept file is fetched again', async () => {
   expect(historyOf(world, 'c')).toMatchObject({ index: 0, state: 'whole' })
 })
 
-test('overwritten map values are not kept, but retained values are', async () => {
+test('overwritten map values are not kept, but retained values are', { tags: 'slow' }, async () => {
   const world = await new FeedWorld().begin()
   await world.publish(1, { retain: true })
   await world.overwrite(120_000)
@@ -138,7 +140,7 @@ describe('a position that the present servers lack', () => {
     for (const name of 'bc') await world.leave(name).then(() => world.serve(name, { log: { keepBytes: 30_000 } }))
   }
 
-  test.each(['cursor', 'start'])('waits for the absent server that keeps more: %s', async kind => {
+  test.each(['cursor', 'start'])('waits for the absent server that keeps more: %s', { tags: 'slow' }, async kind => {
     const { world, cursor } = await withBacklog(new FeedWorld(), keepLess)
     await world.leave('a')
     const reader = await resume(world, kind === 'start' ? kind : cursor, 70_000)

@@ -1,5 +1,6 @@
 import { TopicBus } from 'tutti/bus'
 import { describe, expect, test } from 'vitest'
+import { casesInCi } from '../../tier.js'
 import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 import { FeedWorld, range, read } from './feed-world.js'
 
@@ -25,7 +26,7 @@ async function numbersAt(world, name, from = 'start') {
 }
 
 describe('a returning server', () => {
-  test('gets the old messages with their times, and has them after a restart', async () => {
+  test('gets the old messages with their times, and has them after a restart', { tags: 'slow' }, async () => {
     const world = await withAbsentServer(world => world.run(20_000))
     await world.run(2_000)
     await world.serve('c')
@@ -36,7 +37,7 @@ describe('a returning server', () => {
     expect(await numbersAt(world, 'c', '15s')).toEqual(range(101, 500))
   })
 
-  test.each([300, 0])('gets them after 340 views and %i messages', { tags: 'slow' }, async count => {
+  test.each(casesInCi([300, 0], [1]))('gets them after 340 views and %i messages', { tags: 'slow' }, async count => {
     const visit = async world => {
       for (let i = 0; i < 170; i++) await world.client('pub').then(() => world.leave('pub'))
     }
@@ -68,7 +69,7 @@ describe('a returning server', () => {
     expect(await numbersAt(world, 'c')).toEqual(range(1, 410))
   })
 
-  test('that reads the messages of group.send gets those of its gap, in order', async () => {
+  test('that reads the messages of group.send gets those of its gap, in order', { tags: 'slow' }, async () => {
     const world = new FeedWorld()
     const options = {
       witness: false,
