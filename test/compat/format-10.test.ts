@@ -5,6 +5,7 @@ import { TopicBus } from 'tutti/bus'
 import { backupLog, inspectBackup, restoreLog } from 'tutti/log'
 import { ReplicatedMap } from 'tutti/map'
 import { expect, test } from 'vitest'
+import { runTutti } from '../cli/pipe-process.js'
 import { loopback, temporaryDirectory } from './loopback.js'
 import { ROOT } from './release.js'
 
@@ -14,8 +15,8 @@ const NUMBERS = [...Array(40).keys()]
 const SAVED = 4
 
 /** The fixture ages, so its messages must never expire. */
-const start = (dir: string): Promise<Group> =>
-  join('formats', { ...loopback(), name: 'a', servers: 1, log: { dir, keepMs: Number.POSITIVE_INFINITY } })
+const start = (dir: string, network = loopback()): Promise<Group> =>
+  join('formats', { ...network, name: 'a', servers: 1, log: { dir, keepMs: Number.POSITIVE_INFINITY } })
 
 /** The numbers in the messages after that position, up to the last one, each with its cursor. */
 async function readFrom(group: Group, from: string, last = NUMBERS.at(-1)): Promise<Map<number, string>> {
@@ -86,6 +87,21 @@ test('a new backup has the history, unless it is left out', async () => {
   const { index, firstIndex } = await backupLog(`${dir}/a`, `${dir}/small.backup`, { history: false })
   expect(firstIndex).toBeGreaterThan(index - 5)
   expect(await inspectBackup(`${dir}/whole.backup`)).toMatchObject({ index, firstIndex: 1 })
+  await restoreLog(`${dir}/whole.backup`, `${dir}/restored`)
+  await expectHistory(dir, 'restored')
+})
+
+test('the command backs up the history of a running group, and prints its range', { tags: 'slow' }, async () => {
+  const [dir, network] = [unpacked(), loopback()]
+  const backup = (...args: string[]) =>
+    runTutti(['backup', 'formats', ...args, '--interface', '127.0.0.1', '--port', `${network.port}`])
+  {
+    await using _ = await start(`${dir}/a`, network)
+    expect((await backup(`${dir}/whole.backup`)).stdout.replaceAll('\n', ' ')).toMatch(/has the messages 1 to \d+\./)
+    expect(
+      JSON.parse((await backup(`${dir}/small.backup`, '--no-history', '--json')).stdout).firstIndex,
+    ).toBeGreaterThan(40)
+  }
   await restoreLog(`${dir}/whole.backup`, `${dir}/restored`)
   await expectHistory(dir, 'restored')
 })

@@ -94,7 +94,7 @@ describe('restoring', () => {
     writeFileSync(file, whole.subarray(0, -1))
     await expect(restoreLog(file, `${dir}/new`)).rejects.toThrow('is incomplete')
     expect(readdirSync(`${dir}/new`)).toEqual([])
-    writeFileSync(file, 'tutti backup 2\n')
+    writeFileSync(file, 'tutti backup 3\n')
     await expect(inspectBackup(file)).rejects.toMatchObject({ code: 'ERR_TUTTI_UNSUPPORTED' })
     await expect(inspectBackup(`${dir}/facts.json`)).rejects.toThrow('is not a file that `tutti backup` has written')
   })

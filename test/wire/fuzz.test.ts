@@ -5,8 +5,10 @@ import type { Endpoint } from '../../src/base/types.js'
 import { streamTag } from '../../src/protocol/view/direct-stream.js'
 import { SeededRandom } from '../../src/sim/random.js'
 import { encodeControl } from '../../src/wire/control-codec.js'
+import { encodeFeatures, FEATURES } from '../../src/wire/features.js'
 import { tutti } from '../../src/wire/generated/control.js'
 import { HEADER_BYTES, readU32, writeU16, writeU32 } from '../../src/wire/header.js'
+import { RELEASE } from '../../src/wire/release.js'
 import { encodeView } from '../../src/wire/view-codec.js'
 import { Harness, type Member } from '../protocol/engine/harness.js'
 import { byTier } from '../tier.js'
@@ -250,6 +252,7 @@ class Fuzzer {
     const n = () => this.number()
     const incarnation = random.pick([...this.#members.map(({ engine }) => engine.self.incarnation), '00000000000000aa'])
     const life = Buffer.from(incarnation, 'hex')
+    const profile = { release: RELEASE, ...encodeFeatures(FEATURES) }
     const member = {
       name: `m${n()}`,
       incarnation: life,
@@ -288,14 +291,19 @@ class Fuzzer {
           rank,
         )
       },
-      () => this.control({ join: { member, padding: this.bytes(random.pick([0, 64])) } }, tag, rank),
+      () => this.control({ join: { member, profile, padding: this.bytes(random.pick([0, 64])) } }, tag, rank),
       () => this.control({ refuse: { incarnation: life, code: 'ERR_X', reason: 'x' } }, tag, rank),
       () => this.control({ wait: { incarnation: life, reason: 'no-quorum', members: ['x', 'y'] } }, 0, 0xffff),
       () => this.worn(this.#view, rank),
       () => this.worn(this.#view, rank),
       () => this.worn(this.#view, rank),
-      () => this.control({ join: { member, padding: this.bytes(64), lineage: this.bytes(8) } }, 0, 0xffff),
-      () => this.control({ invite: { nonce: n(), lineage: random.pick([heard, this.bytes(8)]) } }, 0, 0xffff),
+      () => this.control({ join: { member, profile, padding: this.bytes(64), lineage: this.bytes(8) } }, 0, 0xffff),
+      () =>
+        this.control(
+          { invite: { nonce: n(), release: RELEASE, lineage: random.pick([heard, this.bytes(8)]) } },
+          0,
+          0xffff,
+        ),
       () => this.control({ willing: { nonce: n() } }, tag, rank),
       () => this.control({ hail: { lineage: random.pick([heard, this.bytes(8)]), canDecide: true } }, tag, rank),
       () => this.control({ suspect: { accused: random.pick([[], [0], [1], [2], this.numbers(4)]) } }, tag, rank),

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Endpoint } from '../../../src/base/types.js'
 import { addressOf } from '../../../src/runtime/options.js'
+import { encodeFeatures, FEATURES } from '../../../src/wire/features.js'
 import { tutti } from '../../../src/wire/generated/control.js'
 import {
   CONTROL,
@@ -17,6 +18,7 @@ import {
   validateHeader,
   viewTagOf,
 } from '../../../src/wire/header.js'
+import { RELEASE } from '../../../src/wire/release.js'
 import { groupTag, NONE } from '../../wire/reference.js'
 import { type ControlClaim, control, data } from './forge.js'
 import { Wiretap } from './wiretap.js'
@@ -131,7 +133,8 @@ export class Attacker {
   join(name: string, incarnation: Uint8Array, to?: Endpoint): void {
     const { port } = this.#mouth.address()
     const member = { name, incarnation, address: HOST, port, receiveBufferBytes: 1 << 23, packetBytes: 1_400 }
-    this.control({ join: { member, padding: new Uint8Array(175) } }, {}, to)
+    const profile = { release: RELEASE, ...encodeFeatures(FEATURES) }
+    this.control({ join: { member, profile, padding: new Uint8Array(175) } }, {}, to)
   }
 
   /** Answers an invitation. */

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { VERSION } from '../../../src/wire/header.js'
+import { RELEASE } from '../../../src/wire/release.js'
 import { refinished } from '../../wire/reference.js'
 import { type Attack, invented, RANKS } from './attack.js'
 import type { Attacker } from './attacker.js'
@@ -33,7 +34,11 @@ export const forgeries: readonly Attack[] = [
       const lineage = Buffer.from('0000000000000001', 'hex')
       attacker.onControl = ({ body: { join }, from }) => {
         if (!join) return
-        attacker.control({ invite: { nonce: 7, lineage, padding: new Uint8Array(1_340) } }, { partBytes: 1_400 }, from)
+        attacker.control(
+          { invite: { nonce: 7, lineage, release: RELEASE, padding: new Uint8Array(1_338) } },
+          { partBytes: 1_400 },
+          from,
+        )
         attacker.control({ refuse: { incarnation: join.member!.incarnation, code: 'ERR_TUTTI_NAME' } }, {}, from)
       }
       await attacker.repeat(4, endMs, () => attacker.control({ hail: { lineage, canDecide: true, view: 1 } }))
