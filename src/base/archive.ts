@@ -59,7 +59,7 @@ export type IsReadable = (messages: Uint8Array) => boolean
 export const CAUSES = ['age', 'size', 'full', 'lost'] as const
 export type Cause = (typeof CAUSES)[number]
 
-export interface Limits {
+export interface KeepLimits {
   readonly keepMs: number
   readonly bytesMax: number
 }
@@ -100,7 +100,7 @@ export interface LogArchive {
   /** Undefined while the log has no view. */
   readonly extent: Extent | undefined
   /** Resolves when `extent` includes the files of earlier runs. */
-  opened(): Promise<Limits>
+  opened(): Promise<KeepLimits>
   has(position: Position): Promise<boolean>
   /** The last view that began no later than after that message. */
   viewAt(index: number): Promise<AgreedView | undefined>

@@ -30,7 +30,7 @@ export async function extend(keeper: Keeper, before: Before): Promise<Position |
   }
 }
 
-/** The excerpts of the next file, from the oldest to the newest, and what has ended: the file, the room or the source. */
+/** The excerpts of the next file, the oldest first, and what has ended: the file, the room or the source. */
 async function gather(
   { kept, retention }: Keeper,
   start: Position,

@@ -1,4 +1,4 @@
-import type { Cause, Excerpt, Extent, Limits, Position, Retention, TimeMark } from '../../base/archive.js'
+import type { Cause, Excerpt, Extent, KeepLimits, Position, Retention, TimeMark } from '../../base/archive.js'
 import { NOTHING } from '../../base/async.js'
 import { type Disk, type InRoom, isDamage, isFullError, isUnreadable, removeIfPresent } from '../disk.js'
 import type { Segment } from '../scan.js'
@@ -18,8 +18,8 @@ const ROOM_SHARE = 1 / 4
  * Decides which files stay for the history, and for how long. The log needs none of them. So any failure only shortens
  * the history, and they give way to every write that finds the disk full.
  *
- * The history has the files that lead to the segments without a gap. The others are *detached*. They stay until that gap
- * is filled, or until it is known that nobody can fill it.
+ * The history has the files that lead to the segments without a gap. The others are *detached*. They stay until that
+ * gap is filled, or until it is known that nobody can fill it.
  */
 export class Keeper {
   readonly kept: KeptFiles
@@ -68,7 +68,7 @@ export class Keeper {
     return { index: start.index, sinceMs, keptBytes: sizeOf(this.kept.all), cause }
   }
 
-  get limits(): Limits {
+  get limits(): KeepLimits {
     return { keepMs: this.#retention?.keepMs ?? 0, bytesMax: this.#bytesMax }
   }
 
@@ -95,7 +95,7 @@ export class Keeper {
     return this.#idle
   }
 
-  /** Keeps what is needed of a segment that a checkpoint has replaced, and deletes the rest. @param upTo  its last record */
+  /** Keeps what is needed of a segment that a checkpoint has replaced. @param upTo  its last record */
   async release(segment: Segment, upTo: number): Promise<void> {
     const remove = (): Promise<void> => {
       this.#index.release(segment)
@@ -129,7 +129,7 @@ export class Keeper {
     await this.#change(() => this.#dropUnreadable(file, error))
   }
 
-  /** Resolves to the limit that the history has reached, or else to the size that it may grow by. Undefined: it failed. */
+  /** The limit that the history has reached, or else the size that it may grow by. Undefined after a failure. */
   async room(): Promise<Cause | number | undefined> {
     let room: Cause | number | undefined
     await this.#change(async () => {
@@ -138,7 +138,7 @@ export class Keeper {
       const bytes = sizeOf(this.files)
       // Only whole files expire. Fetching a part of the last one again would be of no use.
       if (cause === 'full' || (cause === 'size' && bytes >= this.#bytesMax / 2)) room = cause
-      else room = this.#nothingKept ?? ((await this.#isExpired(index, this.files)) ? 'age' : this.#bytesMax - bytes)
+      else room = this.#nothingKept ?? ((await this.#judgeAge(index, this.files)) ? 'age' : this.#bytesMax - bytes)
     })
     return room
   }
@@ -282,7 +282,7 @@ export class Keeper {
     for (const file of this.#detached) if (isTooLarge()) kept.drop([file])
     while (this.files.length > 0) {
       const [file] = this.files
-      const isOld = await this.#isExpired(file.to.index, this.files)
+      const isOld = await this.#judgeAge(file.to.index, this.files)
       if (!isOld && !isTooLarge()) break
       // The history may have begun again meanwhile.
       if (this.files[0] !== file) continue
@@ -294,7 +294,7 @@ export class Keeper {
   }
 
   /** Whether the messages up to that index are older than `keepMs`. A later file usually has the record that tells. */
-  async #isExpired(last: number, files: readonly KeptFile[]): Promise<boolean> {
+  async #judgeAge(last: number, files: readonly KeptFile[]): Promise<boolean> {
     const { keepMs, timeOfDay } = this.#retention!
     const nowMs = timeOfDay()
     const verdictOf = ({ spans, end }: { spans: KeptIndex['spans']; end: Pick<KeptIndex['end'], 'times'> }) => {

@@ -30,7 +30,7 @@ function byPlace(a: KeptFile, b: KeptFile): number {
 
 /** The folder of the kept files. One change at a time. */
 export class KeptFiles {
-  /** From the oldest to the newest. They can have gaps, overlap, or be of another history. A change replaces the array. */
+  /** The oldest first. They can have gaps, overlap, or be of another history. A change replaces the array. */
   all: readonly KeptFile[] = []
   readonly #disk: Disk
   readonly #indexes = new LRUCache<KeptFile, KeptIndex>({ max: CACHED_INDEXES })

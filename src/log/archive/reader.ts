@@ -1,5 +1,14 @@
 import type { AgreedView } from '../../base/agreed-view.js'
-import type { Cause, Excerpt, Extent, IsReadable, Limits, LogArchive, Passage, Position } from '../../base/archive.js'
+import type {
+  Cause,
+  Excerpt,
+  Extent,
+  IsReadable,
+  KeepLimits,
+  LogArchive,
+  Passage,
+  Position,
+} from '../../base/archive.js'
 import { NOTHING } from '../../base/async.js'
 import { isDamage, isUnreadable } from '../disk.js'
 import { ReusedMemory } from '../reused-memory.js'
@@ -49,7 +58,7 @@ export class ArchiveReader implements LogArchive {
     return this.#keeper.extent
   }
 
-  async opened(): Promise<Limits> {
+  async opened(): Promise<KeepLimits> {
     await this.#keeper.listed
     return this.#keeper.limits
   }
@@ -231,7 +240,7 @@ export class ArchiveReader implements LogArchive {
     }
   }
 
-  /** The spans that have that message or begin after it, also the detached and retired ones. Those with it come first. */
+  /** The spans that have that message, and then those that begin after it. Detached and retired ones count too. */
   async #findAll(index: number): Promise<Found[]> {
     await this.#keeper.listed
     const isThere = ({ after, last }: Span): boolean => after <= index && index <= last

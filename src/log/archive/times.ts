@@ -3,7 +3,7 @@
 // 1. A mark in the reader's future does not count. Otherwise a clock that was ahead once would hide all later marks.
 // 2. A mark before an earlier one that counts does not count either. A clock that is behind would make messages older.
 //
-// The reader's clock changes, so an index keeps every mark that may count: those with a higher time than all later ones.
+// The reader's clock changes, so an index keeps every mark that may count: those that are higher than all later ones.
 
 import type { TimeMark } from '../../base/archive.js'
 

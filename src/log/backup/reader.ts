@@ -15,7 +15,7 @@ export interface BackupSummary {
   readonly takenAtMs: number
   /** Index of the last message. */
   readonly index: number
-  /** Index of the first message that a subscription with `from` can read after a restore. Absent for a Byzantine group. */
+  /** Index of the first message in its history. Absent for a Byzantine group. */
   readonly firstIndex?: number
   /**
    * Only for a Byzantine group: the digest of a checkpoint for which the log had no signatures. A restore needs it as
@@ -25,7 +25,8 @@ export interface BackupSummary {
 }
 
 /**
- * A backup that is being read: its checkpoint, its records, and then its history. Damage shows only when the reading reaches it.
+ * A backup that is being read: its checkpoint, its records, and then its history. Damage shows only when the reading
+ * reaches it.
  */
 export interface OpenBackup {
   /** Its `firstIndex` is final once the history has been read. */

@@ -5,7 +5,7 @@
 //
 // docs/internals/feed.md has the rules.
 
-import type { Cause, Excerpt, IsReadable, Limits, LogArchive, Position } from '../../base/archive.js'
+import type { Cause, Excerpt, IsReadable, KeepLimits, LogArchive, Position } from '../../base/archive.js'
 import type { HistoryState, ViewEvent } from '../../base/types.js'
 import { decodeExcerpt, endOf } from '../../log/archive/excerpt.js'
 import { isSamePosition } from '../../log/archive/span.js'
@@ -30,7 +30,7 @@ export class Backfill {
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
   readonly #requests: FeedRequests
-  #limits: Limits = { keepMs: 0, bytesMax: 0 }
+  #limits: KeepLimits = { keepMs: 0, bytesMax: 0 }
   /** Where the history began when no present server had more. */
   #stuckAt: number | undefined
   /** The stint in which it fetches, and whether another pass must follow. */

@@ -2,7 +2,7 @@ import type { Cause, Position } from '../../base/archive.js'
 import { TuttiError } from '../../base/errors.js'
 import { listed } from '../../base/prose.js'
 import type { Start } from './messages.js'
-import type { Verdict } from './refusals.js'
+import type { StartVerdict } from './refusals.js'
 
 /** The part of a cursor that follows the index. */
 export const suffixOf = (tag: number): string => `-${tag.toString(16).padStart(8, '0')}`
@@ -25,13 +25,13 @@ const CAUSES: Readonly<Record<Cause, string>> = {
 const LIMITS = 'To keep more messages, raise log.keepMs and log.keepBytes there'
 
 /** All servers lack the start. */
-export function cursorError(start: Start, verdict: Exclude<Verdict, { is: 'open' }>): TuttiError {
+export function cursorError(start: Start, verdict: Exclude<StartVerdict, { is: 'open' }>): TuttiError {
   const subject =
     start[0] === 'after' ? `the cursor ${cursorOf({ tag: start[1], index: start[2] })}` : 'the time of `from`'
   return new TuttiError('ERR_TUTTI_CURSOR', textOf(subject, verdict))
 }
 
-function textOf(subject: string, verdict: Exclude<Verdict, { is: 'open' }>): string {
+function textOf(subject: string, verdict: Exclude<StartVerdict, { is: 'open' }>): string {
   if (verdict.is === 'gone') {
     const { cause } = verdict.longest
     const problem = `the logs of ${listed(verdict.servers)} do not reach back to ${subject}`

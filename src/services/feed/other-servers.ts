@@ -1,4 +1,4 @@
-import type { Cause, Limits } from '../../base/archive.js'
+import type { Cause, KeepLimits } from '../../base/archive.js'
 import { absentSeats, type Seat } from '../../wire/seats.js'
 import type { AgreedView, Peer } from '../../wire/view-codec.js'
 import type { Reach } from './messages.js'
@@ -7,7 +7,7 @@ import type { Reach } from './messages.js'
 const SIZE_TOLERANCE = 1.25
 
 /** Whether a log with these limits keeps messages that another one has given up for that cause. */
-export function keepsMore(limits: Limits, other: Limits, cause: Cause): boolean {
+export function keepsMore(limits: KeepLimits, other: KeepLimits, cause: Cause): boolean {
   if (cause === 'age') return limits.keepMs > other.keepMs && limits.bytesMax > 0
   return cause === 'size' ? limits.bytesMax > SIZE_TOLERANCE * other.bytesMax : cause === 'full'
 }

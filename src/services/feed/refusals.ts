@@ -20,15 +20,15 @@ interface Foreign {
   readonly shared: Position | undefined
 }
 
-export type Refusal = TooShort | (Foreign & { readonly server: Peer })
+export type StartRefusal = TooShort | (Foreign & { readonly server: Peer })
 
-export type Verdict =
+export type StartVerdict =
   | Foreign
   | { readonly is: 'gone'; readonly longest: TooShort; readonly servers: readonly string[] }
   /** A server may still get the start, or return with it. */
   | { readonly is: 'open'; readonly absent: readonly string[] }
 
-export function refusalIn(answer: FeedAnswer, server: Peer): Refusal | undefined {
+export function refusalIn(answer: FeedAnswer, server: Peer): StartRefusal | undefined {
   if (answer[0] === 'unknown') return { server, is: 'foreign', shared: undefined }
   if (answer[0] === 'diverged') return { server, is: 'foreign', shared: { tag: answer[1], index: answer[2] } }
   if (answer[0] === 'expired') return { server, index: answer[1], isFetching: false, absent: [] }
@@ -38,7 +38,7 @@ export function refusalIn(answer: FeedAnswer, server: Peer): Refusal | undefined
 }
 
 /** @param refusals  of all present servers */
-export function verdictOn(refusals: readonly Refusal[]): Verdict {
+export function verdictOn(refusals: readonly StartRefusal[]): StartVerdict {
   const foreign = refusals.filter(refusal => 'is' in refusal)
   if (foreign.length > 0) return foreign.find(({ shared }) => shared !== undefined) ?? foreign[0]
   const short = refusals as readonly TooShort[]

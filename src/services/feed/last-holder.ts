@@ -7,8 +7,8 @@ import type { Backfill } from './backfill.js'
 /** How long a server waits for one that makes no progress. */
 const PATIENCE_MS = 10_000
 
-/** Keeps a server that leaves in the group while others fetch the history, because it may be the last one that has it. */
-export class Handover {
+/** Delays the leave of a server while others fetch the history, because it may be the last one that has it. */
+export class LastHolder {
   readonly #context: MemberContext
   readonly #backfill: Backfill
   /** Lets the member leave. Undefined unless it waits. */
