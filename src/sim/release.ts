@@ -13,6 +13,7 @@ import { shards } from '../recipes/shards.js'
 import { transactions } from '../recipes/transactions.js'
 import { checkOptions } from '../runtime/options.js'
 import { PREVIOUS_RELEASE } from '../wire/release.js'
+import { portsForPrevious } from './previous-ports.js'
 
 /** The build of tutti that a simulated application runs. */
 export interface Release {
@@ -64,7 +65,13 @@ export async function loadRelease(dir: string): Promise<Release> {
     const { version } = JSON.parse(await readFile(resolve(root, 'package.json'), 'utf8'))
     if (PREVIOUS_VERSION.localeCompare(version, 'en', { numeric: true }) > 0)
       throw new RangeError(`it has the version ${version}, but must have ${PREVIOUS_VERSION} or a later one`)
-    return (await import(pathToFileURL(resolve(root, 'dist/src/sim/release.js')).href)).exportBuild()
+    const build: Release = (await import(pathToFileURL(resolve(root, 'dist/src/sim/release.js')).href)).exportBuild()
+    if (!version.startsWith(`0.${PREVIOUS_RELEASE}.`)) return build
+    return {
+      ...build,
+      openGroup: (name, options, ports) => build.openGroup(name, options, portsForPrevious(ports)),
+      openChecked: (options, ports, ...more) => build.openChecked(options, portsForPrevious(ports), ...more),
+    }
   } catch (cause) {
     throw new Error(`${dir} is not a build of tutti that this one can run: ${(cause as Error).message}`, { cause })
   }

@@ -1,8 +1,8 @@
 import type { LogEntry, LogPort } from '../../../src/base/ports.js'
 import { MESSAGES_HEAD_BYTES, messagesHead } from '../../../src/log/messages-record.js'
 import { decodeRecord, RECORD_TYPES } from '../../../src/log/record.js'
+import { overriding } from '../../../src/sim/overriding.js'
 import { type AgreedView, decodeView } from '../../../src/wire/view-codec.js'
-import { overriding } from '../outages/log-tap.js'
 import { numberIn, type Placed } from './history.js'
 
 interface LoggedView {

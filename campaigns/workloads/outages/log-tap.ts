@@ -1,5 +1,6 @@
 import type { LogEntry, LogPort } from '../../../src/base/ports.js'
 import { decodeRecord } from '../../../src/log/record.js'
+import { overriding } from '../../../src/sim/overriding.js'
 import { toHex } from '../../../src/wire/bytes.js'
 import { type AgreedView, decodeView } from '../../../src/wire/view-codec.js'
 import type { OutageObservation, StoredView } from './history.js'
@@ -29,16 +30,6 @@ export function tapLog(log: LogPort, note: (observation: OutageObservation) => v
       const last = log.append(entries, sync)
       for (const [i, entry] of entries.entries()) appended(entry, last - entries.length + 1 + i)
       return last
-    },
-  })
-}
-
-/** Passes all other properties on, also optional ones, which a wrapper could omit unnoticed. */
-export function overriding<T extends object>(target: T, overrides: Partial<T>): T {
-  return new Proxy(target, {
-    get(_, key) {
-      const value = overrides[key as keyof T] ?? target[key as keyof T]
-      return typeof value === 'function' ? value.bind(target) : value
     },
   })
 }
