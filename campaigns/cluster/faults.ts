@@ -109,7 +109,7 @@ export class FaultInjector<Own extends string = never> {
       random,
       work: ms => plan.work(ms),
       stop: hosts => this.stop(hosts),
-      allowed: faults => this.#without(faults),
+      allowed: faults => this.allowed(faults),
       inflict: (fault, ms) => this.#inflictFor(fault, ms),
     })
   }
@@ -154,11 +154,11 @@ export class FaultInjector<Own extends string = never> {
   }
 
   get #possible(): (ClusterFault | Own)[] {
-    return this.#without([...new Set([...CLUSTER_FAULTS, ...(Object.keys(this.#plan.own ?? {}) as Own[])])])
+    return this.allowed([...new Set([...CLUSTER_FAULTS, ...(Object.keys(this.#plan.own ?? {}) as Own[])])])
   }
 
   /** Drops the faults that this run must not get now. */
-  #without<Fault extends ClusterFault | Move | Own>(faults: readonly Fault[]): Fault[] {
+  allowed<Fault extends ClusterFault | Move | Own>(faults: readonly Fault[]): Fault[] {
     const { hosts, options, clients, barriers } = this.#cluster
     const hasLogs = hosts.some(host => this.#cluster.logOf(host) !== undefined)
     const exemptions: Exemption<ClusterFault | Move | Own>[] = [

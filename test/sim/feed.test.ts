@@ -2,7 +2,9 @@ import { expect, test } from 'vitest'
 import { judge } from '../../campaigns/cluster/checker.js'
 import { runWorkload } from '../../campaigns/workload.js'
 import { FEED_CHECKERS, FEED_EXCEPTIONS } from '../../campaigns/workloads/feed/checkers.js'
-import type { Consumer, FeedHistory, PublishCall } from '../../campaigns/workloads/feed/history.js'
+import type { Consumer, FeedHistory, PublishCall, Refusal } from '../../campaigns/workloads/feed/history.js'
+import { PROCEDURES, type Procedure } from '../../campaigns/workloads/feed/procedures.js'
+import { RetentionModel, type RetentionOptions } from '../../campaigns/workloads/feed/retention-model.js'
 import { feedWorkload } from '../../campaigns/workloads/feed/run.js'
 import { byTier } from '../tier.js'
 
@@ -17,15 +19,18 @@ const got = (number: number, more = {}) => ({
   ...more,
 })
 const having = (...numbers: number[]) => ({ receipts: numbers.map(number => got(number)) })
-const refused = (index: number | undefined, reaches: number[], code = 'CURSOR') => ({
-  ...having(),
-  isLive: false,
-  refusals: [{ process: 'a#1', atMs: 0, code: `ERR_TUTTI_${code}`, index, reaches }],
+const refused = (index: number | undefined, reaches: number[], more: Partial<Refusal> = {}) => {
+  const usual = { code: 'ERR_TUTTI_CURSOR', expiredUpTo: 40, sharedUpTo: Infinity, advice: undefined }
+  return { ...having(), isLive: false, refusals: [{ process: 'a#1', atMs: 0, index, reaches, ...usual, ...more }] }
+}
+/** A restore has kept the messages up to 20, and nothing has expired. */
+const restored = (index: number, advice?: number) => refused(index, [0], { expiredUpTo: 0, sharedUpTo: 20, advice })
+const healthy = (reach: number, expiredUpTo: number) => ({
+  healthChecks: [{ process: 'a#1', atMs: 0, reach, expiredUpTo }],
 })
 const LOG = TOPICS.map((_, number) => placed(number))
 const WITHOUT_NEWS = LOG.toSpliced(2, 1)
-const SHORT = { keepsAll: false }
-const EXPIRED = { outcome: 'ERR_TUTTI_FATE_UNKNOWN', cause: 'ERR_TUTTI_CURSOR' }
+const NOT_FOUND = { outcome: 'ERR_TUTTI_FATE_UNKNOWN', cause: 'ERR_TUTTI_CURSOR' }
 const AT_20 = { beginning: { is: 'cursor', index: 20 } } as const
 const AT_A_TIME = { beginning: { is: 'time', atMs: 500 } } as const
 const TRIMMED = { beginning: { is: 'start', index: 10 } } as const
@@ -38,13 +43,14 @@ function failuresOf(...[change, more, news]: Change): string[] {
     process: 'b#1',
     topic,
     atMs: 1_000 * i,
+    loggedBytes: 0,
     isDurable: true,
     outcome: 'resolved',
     ...(topic === 'news' && news),
   }))
   const beginning = { is: 'start', index: 0 } as const
   const consumer = { name: 'a/1', pattern: 'line.*', refusals: [], isLive: true, beginning, ...having(0, 1, 3, 4) }
-  const history = { publications, log: LOG, consumers: [{ ...consumer, ...change }], keepsAll: true, ...more }
+  const history = { publications, log: LOG, consumers: [{ ...consumer, ...change }], healthChecks: [], ...more }
   return [...new Set(judge(FEED_CHECKERS, history, FEED_EXCEPTIONS).violations.map(({ checker }) => checker))]
 }
 
@@ -54,8 +60,7 @@ const BROKEN: [checker: string, what: string, ...Change][] = [
   ['feed-no-gap', 'a gap after a cursor', { ...AT_20, ...having(4) }],
   ['feed-no-gap', 'a start after the time', { ...AT_A_TIME, ...having(3, 4) }],
   ['feed-no-gap', 'a gap after an early start', { beginning: { is: 'time', atMs: 3_500 }, ...having(0, 3, 4) }],
-  ['feed-no-gap', 'a start after that of the longest log', { ...TRIMMED, ...having(3, 4) }, SHORT],
-  ['feed-no-gap', 'a late start although the logs must have everything', { ...TRIMMED, ...having(1, 3, 4) }],
+  ['feed-no-gap', 'a start after the oldest kept message', { ...TRIMMED, ...having(3, 4) }],
   ['feed-no-duplicate', 'a duplicate', having(0, 1, 1, 3, 4)],
   ['feed-order', 'a wrong order', having(0, 3, 1, 4)],
   ['feed-no-orphan', 'a message that the log has lost', { pattern: '>', ...having(0, 1, 2, 3, 4) }, { log: WITHOUT_NEWS }, { isDurable: false }],
@@ -64,15 +69,21 @@ const BROKEN: [checker: string, what: string, ...Change][] = [
   ['feed-no-orphan', 'the message of the cursor', { ...AT_20, ...having(1, 3, 4) }],
   ['feed-progress', 'a consumer that stays behind', having(0, 1, 3)],
   ['feed-progress', 'a consumer that never begins', having()],
-  ['feed-justified-error', 'a cursor that one log has', refused(20, [30, 19, 40]), SHORT],
-  ['feed-justified-error', 'a cursor that the logs must still have', refused(20, [30, 30, 30])],
-  ['feed-justified-error', 'a time although one log has everything', { ...AT_A_TIME, ...refused(undefined, [0, 30]) }, SHORT],
-  ['feed-justified-error', "a refusal of 'start'", refused(undefined, [30]), SHORT],
-  ['feed-justified-error', 'another error', refused(20, [], 'UNSUPPORTED'), SHORT],
+  ['feed-justified-error', 'a cursor that one log has', refused(20, [30, 19, 40])],
+  ['feed-justified-error', 'a cursor within the retention', refused(20, [30, 30, 30], { expiredUpTo: 19 })],
+  ['feed-justified-error', 'a time although one log has everything', { ...AT_A_TIME, ...refused(undefined, [0, 30]) }],
+  ['feed-justified-error', 'a time although nothing has expired', { ...AT_A_TIME, ...refused(undefined, [30], { expiredUpTo: 0 }) }],
+  ['feed-justified-error', "a refusal of 'start'", refused(undefined, [30])],
+  ['feed-justified-error', 'another error', refused(20, [], { code: 'ERR_TUTTI_UNSUPPORTED' })],
+  ['feed-justified-error', 'a cursor that the backup has', restored(10, 20)],
+  ['feed-justified-error', 'no advice after a restore', restored(30)],
+  ['feed-justified-error', 'advice that repeats messages', restored(30, 10)],
+  ['feed-justified-error', 'advice that skips messages', restored(40, 30)],
+  ['feed-whole-server', 'a healthy server with a short history', {}, healthy(11, 10)],
   ['publish-once', 'a repeated message', {}, { log: [...LOG, placed(2, 60)] }],
   ['publish-once', 'a lost durable message', {}, { log: WITHOUT_NEWS }],
-  ['publish-known-fate', 'an unknown fate', {}, SHORT, { outcome: 'ERR_TUTTI_FATE_UNKNOWN' }],
-  ['publish-known-fate', 'a failed lookup although the logs must have everything', {}, {}, EXPIRED],
+  ['publish-known-fate', 'an unknown fate', {}, {}, { outcome: 'ERR_TUTTI_FATE_UNKNOWN', expiredUpTo: 40 }],
+  ['publish-known-fate', 'a failed lookup although nothing has expired', {}, {}, { ...NOT_FOUND, expiredUpTo: 0 }],
 ]
 
 // biome-ignore format: one case a line
@@ -81,11 +92,15 @@ const ALLOWED: [what: string, ...Change][] = [
   ['the rest after a cursor', { ...AT_20, ...having(3, 4) }],
   ['a start at a time', { ...AT_A_TIME, ...having(1, 3, 4) }],
   ['an early start at a time', AT_A_TIME],
-  ['a start at the oldest kept message', { ...TRIMMED, ...having(1, 3, 4) }, SHORT],
-  ['a consumer that was closed', { isLive: false, ...having(0) }],
-  ['a cursor that no log has', refused(20, [30, 21]), SHORT],
+  ['a start at the oldest kept message', { ...TRIMMED, ...having(1, 3, 4) }],
+  ['a consumer that has ended', { isLive: false, ...having(0) }],
+  ['a cursor beyond the retention', refused(20, [30, 21], { expiredUpTo: 20 })],
+  ['a cursor that the backup lacks', restored(30, 20)],
+  ['no advice if the shared history has expired', refused(30, [25], { sharedUpTo: 20 })],
+  ['a healthy server without expired messages', {}, healthy(10, 10)],
+  ['the loss of a message that the backup lacks', {}, { log: WITHOUT_NEWS }, { isForfeit: true }],
   ['the loss of a message that was not durable', {}, { log: WITHOUT_NEWS }, { isDurable: false }],
-  ['an unknown fate that the logs no longer show', {}, SHORT, EXPIRED],
+  ['an unknown fate that the logs no longer show', {}, {}, { ...NOT_FOUND, expiredUpTo: 40 }],
   ['an unknown fate at a member that leaves', {}, {}, { outcome: 'ERR_TUTTI_FATE_UNKNOWN', wasLeaving: true }],
 ]
 
@@ -97,16 +112,45 @@ test('every checker has a broken history', () => {
   expect(new Set(BROKEN.map(([checker]) => checker))).toEqual(new Set(Object.keys(FEED_CHECKERS)))
 })
 
+/** Each message comes a second and 10,000 bytes after the last one. */
+function retentionOf(limits: RetentionOptions) {
+  const publications = TOPICS.map((_, i) => ({ atMs: 1_000 * i, loggedBytes: 10_000 * i }))
+  const run = { nowMs: 4_500, model: { bytes: 50_000, log: LOG }, publications }
+  return { run, retention: new RetentionModel(limits, run) }
+}
+
+test.each([
+  [{}, 0],
+  [{ keepMs: 5_000, keepBytes: 60_000 }, 0],
+  [{ keepMs: 3_000 }, 29],
+  [{ keepBytes: 30_000 }, 39],
+  [{ keepBytes: 0 }, Infinity],
+])('a retention of %o demands the messages after %d', (limits, index) => {
+  expect(retentionOf(limits).retention.expiredUpTo).toBe(index)
+})
+
+test('a full disk excuses only the messages up to its end', async () => {
+  const { run, retention } = retentionOf({})
+  run.nowMs = 2_500
+  await retention.excuse(async () => expect(retention.expiredUpTo).toBe(Infinity))
+  run.nowMs = 4_500
+  expect(retention.expiredUpTo).toBe(39)
+})
+
 test('the workload needs logs', () => {
   expect(() => feedWorkload({ logs: false })).toThrow('the workload feed needs logs')
 })
 
+/** The seed selects the procedure. */
+const seedOf = (procedure: Procedure): number => 2 * PROCEDURES.length + PROCEDURES.indexOf(procedure)
+
 test.each([
-  [{}, 1],
-  [{ peers: true, confirm: 'majority' }, 101],
-] as const)('each consumer reads the final log under faults: %o', { tags: 'slow' }, async (options, seed) => {
-  const { failed, figures } = await runWorkload(feedWorkload(options), seed, byTier(1, 1, 50))
+  ['move to new servers', {}],
+  ['backup and restore', { peers: true, confirm: 'majority' }],
+] as const)('each consumer reads the final log after: %s, %o', { tags: 'slow' }, async (procedure, options) => {
+  const { failed, figures } = await runWorkload(feedWorkload(options), seedOf(procedure), byTier(1, 1, 50))
   expect(failed).toEqual([])
+  expect(figures[`fault: ${procedure}`]).toBeGreaterThan(0)
   expect(figures['of them kept files']).toBeGreaterThan(0)
   expect(figures['consumed messages']).toBeGreaterThan(figures['logged messages'])
 })

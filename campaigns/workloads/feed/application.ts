@@ -9,21 +9,20 @@ import type { Application, HostProcess } from '../../cluster/process.js'
 import type { Timeline } from '../../cluster/timeline.js'
 import { type Consumer, dataOf, numberIn, type PublishCall } from './history.js'
 import type { LogModel } from './log-model.js'
+import type { RetentionModel } from './retention-model.js'
 
 const TOPICS = ['line.a', 'line.a', 'line.b', 'line.b', 'line.a.alarm', 'news']
 const PATTERNS = ['>', '>', 'line.*', 'line.>', '*.a', 'line.b', '*.*.alarm', 'quiet']
 const CONSUMERS_MAX = 3
-/** How long a consumer waits for an upgraded server. */
-const RETRY_MS = 500
 
 /** What the applications of one run share. */
 export interface FeedStage {
   readonly random: SeededRandom
   readonly timeline: Timeline
   readonly model: LogModel
+  readonly retention: RetentionModel
   readonly publications: PublishCall[]
-  /** By host. */
-  readonly consumers: Map<string, Consumer[]>
+  readonly consumers: Consumer[]
   readonly nowMs: number
   /** Whether the faults have ended, so that all consumers read at full speed. */
   readonly isCalm: boolean
@@ -32,12 +31,12 @@ export interface FeedStage {
 }
 
 const indexOf = (cursor: string): number => positionOf(cursor)!.index
+const adviceIn = ({ message }: TuttiError): string | undefined => /from: '(\d+-[\da-f]+)'/.exec(message)?.[1]
 
 /** One process. It publishes, and runs the consumers of its host, which resume at their stored cursors. */
 export class FeedApplication implements Application {
   readonly process: HostProcess
   readonly #stage: FeedStage
-  readonly #consumers: Consumer[]
   readonly #subscriptions = new Map<Consumer, CursorSubscription>()
   /** Undefined at a dedicated server. */
   #bus: TopicBus | undefined
@@ -46,7 +45,6 @@ export class FeedApplication implements Application {
   constructor(process: HostProcess, options: JoinOptions, stage: FeedStage) {
     this.process = process
     this.#stage = stage
-    this.#consumers = stage.consumers.getOrInsert(process.host, [])
     this.#open(options).catch(error => this.#onFailed(error))
   }
 
@@ -58,8 +56,24 @@ export class FeedApplication implements Application {
     const { random } = this.#stage
     if (!this.process.isActive || this.#bus === undefined) return
     if (random.chance(0.7)) for (let left = random.pick([1, 1, 3, 12]); left > 0; left--) this.#publish()
-    else if (this.#consumers.filter(({ isLive }) => isLive).length < CONSUMERS_MAX) this.#addConsumer()
+    else if (this.#consumers.length < CONSUMERS_MAX) this.#addConsumer()
     else this.#disturbConsumer()
+  }
+
+  /** Stops one of its consumers that has stored a cursor. */
+  stopConsumer(): void {
+    const consumer = [...this.#subscriptions.keys()].find(({ cursor }) => cursor !== undefined)
+    if (consumer !== undefined) this.#stop(consumer)
+  }
+
+  /** Runs a consumer that is new or stopped. */
+  run(consumer: Consumer): void {
+    consumer.host = this.process.host
+    if (this.#bus !== undefined) this.#consume(consumer)
+  }
+
+  get #consumers(): Consumer[] {
+    return this.#stage.consumers.filter(({ host, isLive }) => isLive && host === this.process.host)
   }
 
   get #reaches(): number[] {
@@ -70,22 +84,22 @@ export class FeedApplication implements Application {
     const { process } = this
     const { model } = this.#stage
     const group = await process.join(options, undefined, ports =>
-      ports.log === undefined ? ports : { ...ports, log: model.tap(ports.log) },
+      ports.log === undefined ? ports : { ...ports, log: model.tap(process.host, ports.log) },
     )
     group.on('error', error => this.#onFailed(error))
     group.on('view', ({ id, members }) => this.#note(`view ${id}: ${members.map(({ name }) => name)}`))
     if (options.witness) return
     this.#bus = new process.release.TopicBus(group)
-    for (const consumer of this.#consumers) if (consumer.isLive) this.#consume(consumer)
+    for (const consumer of this.#consumers) this.#consume(consumer)
   }
 
   #publish(): void {
-    const { random, publications, nowMs: atMs } = this.#stage
+    const { random, publications, model, retention, nowMs: atMs } = this.#stage
     const process = this.process.id
     const topic = random.pick(TOPICS)
     const isDurable = random.chance(0.8)
     const options: PublishOptions = { retain: random.chance(0.15), ...(!isDurable && { durable: false }) }
-    const publication: PublishCall = { process, topic, atMs, isDurable }
+    const publication: PublishCall = { process, topic, atMs, loggedBytes: model.bytes, isDurable }
     const number = publications.push(publication) - 1
     const data = dataOf(number, random.pick([10, 10, 100, 300, 300, 3_000]))
     const settle = (outcome: string): void => {
@@ -100,30 +114,35 @@ export class FeedApplication implements Application {
       (error: TuttiError) => {
         publication.cause = (error.cause as TuttiError | undefined)?.code
         publication.wasLeaving = this.process.isLeaving || isDiskFailure(error)
+        publication.expiredUpTo = retention.expiredUpTo
         settle(error.code ?? error.message)
       },
     )
   }
 
   #addConsumer(): void {
-    const name = `${this.process.host}/${this.#consumers.length + 1}`
-    const pattern = this.#stage.random.pick(PATTERNS)
-    const consumer: Consumer = { name, pattern, receipts: [], refusals: [], isLive: true }
-    this.#consumers.push(consumer)
-    this.#consume(consumer)
+    const { random, consumers } = this.#stage
+    const name = `consumer ${consumers.length + 1}`
+    consumers.push({ name, pattern: random.pick(PATTERNS), receipts: [], refusals: [], isLive: true })
+    this.run(consumers.at(-1)!)
   }
 
-  /** Stores the cursor of a subscription. It may then close the subscription, and resume it or not. */
+  /** Stores the cursor of a subscription. It may then stop the consumer, and run it again or another stopped one. */
   #disturbConsumer(): void {
-    const { random } = this.#stage
+    const { random, consumers } = this.#stage
     if (this.#subscriptions.size === 0) return
     const [consumer, subscription] = random.pick([...this.#subscriptions])
     if (subscription.cursor !== undefined) this.#store(consumer, subscription.cursor)
     if (random.chance(0.6)) return
+    this.#stop(consumer)
+    if (random.chance(0.6)) this.run(random.pick(consumers.filter(({ host }) => host === undefined)))
+  }
+
+  #stop(consumer: Consumer): void {
+    this.#subscriptions.get(consumer)!.close()
     this.#subscriptions.delete(consumer)
-    subscription.close()
-    consumer.isLive = random.chance(0.5)
-    if (consumer.isLive) this.#consume(consumer)
+    consumer.host = undefined
+    this.#note(`stops ${consumer.name} at ${consumer.cursor}`)
   }
 
   #consume(consumer: Consumer): void {
@@ -143,7 +162,7 @@ export class FeedApplication implements Application {
   #begin(consumer: Consumer): HistoryOptions['from'] {
     const { random, nowMs, consumers } = this.#stage
     const kind = random.pick(['start', 'now', 'age', 'date', 'cursor'] as const)
-    const cursors = [...consumers.values()].flat().flatMap(({ cursor }) => cursor ?? [])
+    const cursors = consumers.flatMap(({ cursor }) => cursor ?? [])
     if (kind === 'cursor' && cursors.length > 0) {
       consumer.cursor = random.pick(cursors)
       consumer.beginning = { is: 'cursor', index: indexOf(consumer.cursor) }
@@ -173,22 +192,41 @@ export class FeedApplication implements Application {
 
   #store(consumer: Consumer, cursor: string): void {
     const { beginning } = consumer
-    if (consumer.cursor === undefined && beginning?.is === 'start') beginning.index = Math.min(...this.#reaches)
+    if (consumer.cursor === undefined && beginning?.is === 'start')
+      beginning.index = Math.min(this.#stage.retention.expiredUpTo, ...this.#reaches)
     consumer.cursor = cursor
   }
 
-  async #onRefused(consumer: Consumer, subscription: CursorSubscription, error: TuttiError): Promise<void> {
+  #onRefused(consumer: Consumer, subscription: CursorSubscription, error: TuttiError): void {
     const { process } = this
-    const { code } = error
+    const { model, retention, nowMs } = this.#stage
     if (!process.isRunning || isRefusalOfLeaver(error, process)) return
-    const index = subscription.cursor === undefined ? undefined : indexOf(subscription.cursor)
-    consumer.refusals.push({ process: process.id, atMs: this.#stage.nowMs, code, index, reaches: this.#reaches })
-    this.#note(`${consumer.name} ends: ${error.message}`)
+    if (this.#subscriptions.get(consumer) !== subscription) return
+    const position = subscription.cursor === undefined ? undefined : positionOf(subscription.cursor)
+    const advice = adviceIn(error)
+    consumer.refusals.push({
+      process: process.id,
+      atMs: nowMs,
+      code: error.code,
+      index: position?.index,
+      reaches: this.#reaches,
+      expiredUpTo: retention.expiredUpTo,
+      sharedUpTo: position === undefined ? Infinity : model.sharedUpTo(position.tag),
+      advice: advice === undefined ? undefined : indexOf(advice),
+    })
+    this.#note(`${consumer.name} is refused: ${error.message}`)
     this.#subscriptions.delete(consumer)
-    consumer.isLive = code === 'ERR_TUTTI_UNSUPPORTED'
-    if (!consumer.isLive) return
-    await process.sleep(RETRY_MS)
-    if (process.isRunning && !process.isLeaving) this.#consume(consumer)
+    if (advice === undefined) consumer.isLive = false
+    else this.#rewind(consumer, advice)
+  }
+
+  /** Undoes what the consumer has got after that cursor, and continues from there. */
+  #rewind(consumer: Consumer, cursor: string): void {
+    const index = indexOf(cursor)
+    consumer.cursor = cursor
+    consumer.receipts = consumer.receipts.filter(receipt => receipt.index <= index)
+    if (consumer.receipts.length === 0) consumer.beginning = { is: 'cursor', index }
+    if (!this.process.isLeaving) this.#consume(consumer)
   }
 
   #note(text: string): void {

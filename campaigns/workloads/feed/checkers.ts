@@ -2,10 +2,13 @@ import { at, type WorkloadCheckers } from '../../cluster/checker.js'
 import { matches } from '../topics/history.js'
 import type { Consumer, FeedHistory, Placed, Refusal } from './history.js'
 
-export const FEED_EXCEPTIONS = ['a position that no log has', 'a lookup that no log can serve'] as const
+export const FEED_EXCEPTIONS = [
+  'a position beyond the retention',
+  'a lookup beyond the retention',
+  'a cursor that the backup or the survivor lacked',
+  'a message that the backup or the survivor lacked',
+] as const
 type FeedException = (typeof FEED_EXCEPTIONS)[number]
-
-const LOOKUP_ERRORS = ['ERR_TUTTI_CURSOR', 'ERR_TUTTI_UNSUPPORTED']
 
 export const FEED_CHECKERS: WorkloadCheckers<FeedHistory, FeedException> = {
   /** A consumer gets only what the final log has at that index, and only what it has asked for. */
@@ -43,7 +46,7 @@ export const FEED_CHECKERS: WorkloadCheckers<FeedHistory, FeedException> = {
     }
   },
 
-  /** Once the faults have ended, each consumer reads to the end of the log. */
+  /** Once the faults have ended, each consumer reads to the end of the log, also one that was stopped meanwhile. */
   *'feed-progress'(history) {
     for (const consumer of history.consumers) {
       const last = Math.max(0, ...consumer.receipts.map(({ index }) => index))
@@ -52,37 +55,51 @@ export const FEED_CHECKERS: WorkloadCheckers<FeedHistory, FeedException> = {
     }
   },
 
-  /** A subscription throws only if no server of its view can serve it. */
-  *'feed-justified-error'({ consumers, keepsAll }) {
+  /** A subscription throws only if its position has expired, or if a restore or a re-form has removed it. */
+  *'feed-justified-error'({ consumers }) {
     for (const consumer of consumers)
       for (const refusal of consumer.refusals) {
-        const { process, atMs, code, index, reaches } = refusal
+        const { process, atMs, code, index, reaches, expiredUpTo, sharedUpTo, advice } = refusal
         const position = index === undefined ? `its ${consumer.beginning?.is}` : `the index ${index}`
-        const what = `ended ${consumer.name} at ${position} with ${code}, and the logs began after ${reaches.join(', ')}`
-        if (code === 'ERR_TUTTI_CURSOR' && !keepsAll && isGone(refusal, consumer)) yield 'a position that no log has'
-        else yield { process, atMs, what }
+        const facts = [
+          `ended ${consumer.name} at ${position} with ${code}`,
+          `the logs began after ${reaches.join(', ')}`,
+          `the retention after ${expiredUpTo}`,
+          ...(sharedUpTo < Infinity ? [`the histories parted after ${sharedUpTo}`] : []),
+          ...(advice === undefined ? [] : [`it advised ${advice}`]),
+        ]
+        yield excuseOf(refusal, consumer) ?? { process, atMs, what: facts.join('; ') }
       }
+  },
+
+  /** A server that calls itself healthy has every message within the retention. */
+  *'feed-whole-server'({ healthChecks }) {
+    for (const { process, atMs, reach, expiredUpTo } of healthChecks)
+      if (reach > expiredUpTo)
+        yield { process, atMs, what: `was healthy without the messages from ${expiredUpTo + 1} to ${reach}` }
   },
 
   /** The final log has each publication at most once, and each durable one that has resolved. */
   *'publish-once'({ publications, log }) {
     const places = Map.groupBy(log, ({ number }) => number)
     for (const [number, publication] of publications.entries()) {
-      const { process, isDurable, outcome } = publication
+      const { process, isDurable, outcome, isForfeit } = publication
       const indexes = places.get(number)?.map(({ index }) => index) ?? []
       const subject = `published message ${number} ${at(publication)}`
       if (indexes.length > 1) yield { process, what: `${subject}, which has the indexes ${indexes.join(', ')}` }
       else if (indexes.length === 0 && isDurable && outcome === 'resolved')
-        yield { process, what: `${subject}, which resolved but is not in the final log` }
+        yield isForfeit
+          ? 'a message that the backup or the survivor lacked'
+          : { process, what: `${subject}, which resolved but is not in the final log` }
     }
   },
 
   /** A publisher looks a doubtful message up, so a call rejects only if its member leaves or the lookup fails. */
-  *'publish-known-fate'({ publications, keepsAll }) {
+  *'publish-known-fate'({ publications }) {
     for (const [number, publication] of publications.entries()) {
-      const { process, outcome = 'resolved', cause, wasLeaving } = publication
+      const { process, outcome = 'resolved', cause, wasLeaving, expiredUpTo = 0 } = publication
       if (outcome === 'resolved' || wasLeaving) continue
-      if (!keepsAll && LOOKUP_ERRORS.includes(cause!)) yield 'a lookup that no log can serve'
+      if (cause === 'ERR_TUTTI_CURSOR' && expiredUpTo > 0) yield 'a lookup beyond the retention'
       else yield { process, what: `got ${outcome} for message ${number}, which it published ${at(publication)}` }
     }
   },
@@ -91,23 +108,28 @@ export const FEED_CHECKERS: WorkloadCheckers<FeedHistory, FeedException> = {
 const textOf = ({ index, number }: Placed, { name }: Consumer): string =>
   `message ${number} with the index ${index} for ${name}`
 
-/**
- * A log that lacks the message of a cursor may be unable to tell whether it is of this history. Only the logs' time
- * records could tell which index a time has, so any trimmed log may lack it.
- */
-function isGone({ index, reaches }: Refusal, { beginning }: Consumer): boolean {
-  if (index === undefined && beginning?.is === 'start') return false
-  return reaches.every(reach => reach >= Math.max(1, index ?? 0))
+function excuseOf(refusal: Refusal, { beginning }: Consumer): FeedException | undefined {
+  const { code, index, reaches, expiredUpTo, sharedUpTo, advice } = refusal
+  if (code !== 'ERR_TUTTI_CURSOR' || (index === undefined && beginning?.is === 'start')) return undefined
+  // A cursor at the last shared index may name a view that is not shared.
+  const isRemoved = index !== undefined && index >= sharedUpTo
+  if (advice !== undefined)
+    return isRemoved && advice === sharedUpTo ? 'a cursor that the backup or the survivor lacked' : undefined
+  // A log that lacks the message of a cursor may be unable to tell whether it is of this history. Only the logs' time
+  // records could tell which index a time has, so any trimmed log may lack it.
+  const needed = Math.max(1, Math.min(index ?? 0, sharedUpTo))
+  const isGone = needed <= expiredUpTo && (isRemoved || reaches.every(reach => reach >= needed))
+  return isGone ? 'a position beyond the retention' : undefined
 }
 
 /** The messages of the log that a consumer must get, and has not got. */
-export function missingOf(consumer: Consumer, { log, publications, keepsAll }: FeedHistory): Placed[] {
+export function missingOf(consumer: Consumer, { log, publications }: FeedHistory): Placed[] {
   const { pattern, receipts, beginning } = consumer
   if (beginning === undefined) return []
   const isDue = ({ index, number }: Placed): boolean => {
     if (index >= receipts[0]?.index) return true
     if (beginning.is === 'time') return publications[number].atMs > beginning.atMs
-    return index > beginning.index || (beginning.is === 'start' && keepsAll)
+    return index > beginning.index
   }
   const first = log.findIndex(isDue)
   const got = new Set(receipts.map(({ index }) => index))

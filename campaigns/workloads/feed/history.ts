@@ -3,6 +3,8 @@ export interface PublishCall {
   readonly process: string
   readonly topic: string
   readonly atMs: number
+  /** See `LogModel.bytes`. */
+  readonly loggedBytes: number
   /** Whether the call waits for the disks. */
   readonly isDurable: boolean
   /** 'resolved', or the code of its error. Undefined while it waits, and if its process has ended first. */
@@ -11,6 +13,10 @@ export interface PublishCall {
   cause?: string | undefined
   /** Whether it was rejected while its member was leaving or stopping. */
   wasLeaving?: boolean
+  /** See `RetentionModel.expiredUpTo`, when it was rejected. */
+  expiredUpTo?: number
+  /** Whether it had resolved before a restore or a re-form, and the backup or the survivor did not have to have it. */
+  isForfeit?: boolean
 }
 
 /** A publication at an index of the group's history. */
@@ -34,6 +40,22 @@ export interface Refusal {
   readonly index: number | undefined
   /** For each log in the member's view: the index after which it had every message. */
   readonly reaches: readonly number[]
+  /** See `RetentionModel.expiredUpTo`. */
+  readonly expiredUpTo: number
+  /** See `LogModel.sharedUpTo`, for the cursor. */
+  readonly sharedUpTo: number
+  /** The index of the cursor from which the error advises to continue. */
+  readonly advice: number | undefined
+}
+
+/** A server whose health check has answered "ok". */
+export interface HealthCheck {
+  readonly process: string
+  readonly atMs: number
+  /** The index after which it had every message. */
+  readonly reach: number
+  /** See `RetentionModel.expiredUpTo`. */
+  readonly expiredUpTo: number
 }
 
 /** What a consumer's first subscription asked for. */
@@ -48,11 +70,14 @@ export type Beginning =
 export interface Consumer {
   readonly name: string
   readonly pattern: string
-  readonly receipts: Receipt[]
+  /** Without those that it has undone after a restore or a re-form. */
+  receipts: Receipt[]
   readonly refusals: Refusal[]
   beginning?: Beginning
   cursor?: string | undefined
-  /** Whether it still reads when the run ends. */
+  /** Where it runs. Undefined while it is stopped. */
+  host?: string | undefined
+  /** False once its position has expired. */
   isLive: boolean
 }
 
@@ -62,8 +87,7 @@ export interface FeedHistory {
   /** The final log, in rising order. */
   readonly log: readonly Placed[]
   readonly consumers: readonly Consumer[]
-  /** Whether each log must still reach back to the first message. */
-  readonly keepsAll: boolean
+  readonly healthChecks: readonly HealthCheck[]
 }
 
 export const dataOf = (number: number, bytes: number): string => `<<${number}>>`.padEnd(bytes, '.')
