@@ -43,6 +43,7 @@ const SCHEDULES = [
   scheduleWith('served', {}, [
     { kind: 'kill', members: ['a', 'b', 'c'] },
     { kind: 'reboot', host: 1 },
+    { kind: 'new-disks', members: ['a', 'b', 'c'], consumer: 'd' },
   ]),
   scheduleWith('ledger', {}, [
     { kind: 'kill', members: ['b'] },

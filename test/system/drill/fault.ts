@@ -12,8 +12,16 @@ export interface Firewall {
   readonly outgoing: Verdict
 }
 
+/** Each of the servers gets an empty disk in turn, while the member of a consumer is down. */
+export interface NewDisks {
+  readonly kind: 'new-disks'
+  readonly members: readonly string[]
+  readonly consumer: string
+}
+
 export type Fault =
   | Firewall
+  | NewDisks
   | { readonly kind: 'carrier' | 'forgetful-switch'; readonly hosts: readonly number[] }
   | { readonly kind: 'address-renewed' | 'address-changed' | 'interface-deleted' | 'no-arp'; readonly host: number }
   /** The host is off for the first half of the time. Then its members start before its link is up. */

@@ -15,6 +15,7 @@ export type Observation =
   | { type: 'grant'; token: string }
   | { type: 'release'; token: string }
   | { type: 'publish'; id: string }
+  | { type: 'trimmed' }
   | { type: 'subscribe'; from: string }
   | { type: 'consume'; id: string; cursor: string }
   | { type: 'books'; version: number; balances: Record<string, number> }

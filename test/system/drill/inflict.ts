@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { DAMAGES } from '../../../campaigns/damage.js'
 import { isLogFile } from '../../../src/log/segment.js'
 import { RECOVERY_MS } from './checkers/progress.js'
-import type { Fault } from './fault.js'
+import type { Fault, NewDisks } from './fault.js'
 import { membersOn } from './layout.js'
 import type { Repair } from './network.js'
 import type { Site } from './site.js'
@@ -11,6 +11,7 @@ import { within } from './within.js'
 
 /** Causes a fault, and records it. Resolves when it is over. */
 export async function inflict(site: Site, fault: Fault, ms: number): Promise<void> {
+  if (fault.kind === 'new-disks') return replaceDisks(site, fault, ms)
   if (fault.kind !== 'rolling-restart') return recorded(site, fault, () => cause(site, fault, ms))
   for (const name of fault.members) {
     const step = { ...fault, members: [name] }
@@ -25,6 +26,25 @@ export async function recorded({ journal }: Site, fault: Fault, act: () => Promi
   await act()
   journal.record({ type: 'fault', fault, ms: Math.floor(journal.nowMs - atMs) }, 'drill', atMs)
   journal.record({ type: 'note', text: `end of ${fault.kind}` })
+}
+
+/** The operator waits only for the health check of each server. @param ms  for which events pile up before that */
+function replaceDisks(site: Site, fault: NewDisks, ms: number): Promise<void> {
+  const { members, journal } = site
+  return recorded(site, { kind: 'kill', members: [fault.consumer] }, async () => {
+    await members[fault.consumer].stop('SIGKILL')
+    await delay(ms)
+    const { nowMs } = journal
+    await site.each(fault.members, member => member.signal('SIGUSR2'))
+    if (!(await within(RECOVERY_MS, () => fault.members.every(name => members[name].has('trimmed', nowMs)))))
+      throw new Error('the servers have not trimmed their logs')
+    for (const name of fault.members) {
+      const step = { ...fault, members: [name] }
+      await recorded(site, step, () => cause(site, step, 0))
+      if (!(await within(RECOVERY_MS, () => members[name].has('done')))) throw new Error(`${name} is not healthy`)
+    }
+    await members[fault.consumer].start()
+  })
 }
 
 async function cause(site: Site, fault: Fault, ms: number): Promise<void> {
@@ -61,6 +81,12 @@ async function cause(site: Site, fault: Fault, ms: number): Promise<void> {
         await member.stop('SIGKILL')
         damageLog(member.logDir, fault)
         await delay(ms)
+        await member.start()
+      })
+    case 'new-disks':
+      return site.each(fault.members, async member => {
+        await member.stop('SIGTERM')
+        rmSync(member.logDir, { recursive: true })
         await member.start()
       })
     case 'rolling-restart':

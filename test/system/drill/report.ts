@@ -16,6 +16,7 @@ const TIMELINE: readonly Entry['type'][] = [
   'start',
   'stop',
   'subscribe',
+  'trimmed',
   'note',
   'stall',
   'fault',

@@ -21,6 +21,7 @@ test.each(PROGRAMS)('%s: every fault occurs, also two at once and for longer tha
     ...kinds.split(' '),
     ...(usesMulticast(program) ? ['forgetful-switch'] : []),
     ...(program === 'lan' ? [] : ['damage']),
+    ...(program === 'served' ? ['new-disks'] : []),
   ]
   expect(distinct(timed.map(({ fault }) => fault.kind))).toEqual(expected.sort())
   const firewalls = timed.flatMap(({ fault }) => (fault.kind === 'firewall' ? fault.incoming + fault.outgoing : []))

@@ -97,14 +97,18 @@ function drawFault(random: SeededRandom, layout: Layout): Fault {
   if (layout.program !== 'lan')
     for (const damage of ['corrupted', random.pick(['deleted', 'emptied', 'truncated'] as const)] as const)
       faults.push({ kind: 'damage', members: [server], damage, share: random.fraction() })
+  if (layout.program === 'served') {
+    const members = names.filter(name => serversOf(layout).includes(name))
+    faults.push({ kind: 'new-disks', members, consumer: names.find(name => !members.includes(name))! })
+  }
   if (layout.isSnooping) for (const hosts of [[host], HOSTS]) faults.push({ kind: 'forgetful-switch', hosts })
   return random.pick(faults)
 }
 
 /** A process has one fault at a time. Without logs, two faults that kill might together kill a majority. */
 function canOverlap(first: Fault, second: Fault, layout: Layout): boolean {
-  // Until a damaged log has healed, the group needs both of the others.
-  if (first.kind === 'damage' || second.kind === 'damage') return false
+  // Until a log is whole again, the group needs both of the others.
+  if (losesLog(first) || losesLog(second)) return false
   const kills = ({ kind }: Fault) => kind === 'kill' || kind === 'reboot'
   if (layout.program === 'lan' && kills(first) && kills(second)) return false
   return !victimsOf(first, layout).some(name => victimsOf(second, layout).includes(name))
@@ -112,7 +116,9 @@ function canOverlap(first: Fault, second: Fault, layout: Layout): boolean {
 
 /** With logs, the same process may be hit again, but a second log must not be damaged before the first has healed. */
 const canFollow = (first: Fault, second: Fault, layout: Layout): boolean =>
-  layout.program === 'lan' ? canOverlap(first, second, layout) : second.kind !== 'damage'
+  layout.program === 'lan' ? canOverlap(first, second, layout) : !losesLog(second)
+
+const losesLog = ({ kind }: Fault): boolean => kind === 'damage' || kind === 'new-disks'
 
 const oneOrAll = (random: SeededRandom): number[] => (random.chance(0.5) ? [random.pick(HOSTS)] : HOSTS)
 

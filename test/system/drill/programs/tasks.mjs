@@ -65,8 +65,6 @@ export async function work(group) {
   })
   repeat('lock', 50, (signal, sinceMs) => lock(group, 'printer', lease => hold(lease, sinceMs), { signal }))
 
-  // The previous release has no cursors.
-  if (!('feed' in group.internals)) return
   const bus = new TopicBus(group)
   let events = 0
   repeat('publish', 100, async () => {
