@@ -68,7 +68,9 @@ export interface KeepLimits {
 export interface Extent {
   /** The log has every message with a higher index. */
   readonly index: number
-  /** About when the oldest of them was logged, as a time of day. Undefined if the log does not tell. */
+  /** Like `index`, but also counts the parts that lie before a gap. */
+  readonly earliest: number
+  /** About when the message after `index` was logged, as a time of day. Undefined if the log does not tell. */
   readonly sinceMs: number | undefined
   /** The size of the files that stay only for the history. */
   readonly keptBytes: number

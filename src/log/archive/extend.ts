@@ -26,7 +26,8 @@ export async function extend(keeper: Keeper, before: Before): Promise<Position |
     if (excerpts.length > 0 && !(await keeper.prepend(excerpts))) return undefined
     const reached = excerpts.length > 0 ? startOf(excerpts[0]) : start
     if (end === 'file' || keeper.start === undefined || !isSamePosition(keeper.start, reached)) continue
-    return end === 'source' ? reached : void (await keeper.settle(reached, 'size'))
+    // A log of release 0.11 has no note of the limit that it has reached.
+    return end === 'source' && !keeper.isAtSizeLimit ? reached : void (await keeper.settle(reached, 'size'))
   }
 }
 

@@ -65,7 +65,16 @@ export class Keeper {
     if (start === undefined) return undefined
     const sinceMs = files.find(file => file.sinceMs > 0)?.sinceMs ?? (sinceMsOf(this.#index.spans) || undefined)
     const cause = start.index === 0 ? undefined : (this.#nothingKept ?? this.kept.causeAt(start))
-    return { index: start.index, sinceMs, keptBytes: sizeOf(this.kept.all), cause }
+    const retired = this.#index.retired.filter(({ after, last }) => last > after)
+    const firsts = [...this.kept.all.map(({ from }) => from.index), ...retired.map(({ after }) => after)]
+    const earliest = firsts.reduce((a, b) => Math.min(a, b), start.index)
+    return { index: start.index, earliest, sinceMs, keptBytes: sizeOf(this.kept.all), cause }
+  }
+
+  /** Whether another file like those of the history would exceed the limit. */
+  get isAtSizeLimit(): boolean {
+    const roomBytes = this.#bytesMax - sizeOf(this.files)
+    return this.files.some(({ bytes }) => bytes > roomBytes)
   }
 
   get limits(): KeepLimits {
@@ -136,8 +145,10 @@ export class Keeper {
       await this.#measure()
       const { index = 0, cause } = this.extent ?? {}
       const bytes = sizeOf(this.files)
+      // Fetching must not fill the disk again.
+      const isStillFull = cause === 'full' && (await this.#disk.freeBytes()) < 2 * (this.#bytesMax - bytes)
       // Only whole files expire. Fetching a part of the last one again would be of no use.
-      if (cause === 'full' || (cause === 'size' && bytes >= this.#bytesMax / 2)) room = cause
+      if (isStillFull || (cause === 'size' && bytes >= this.#bytesMax / 2)) room = cause
       else room = this.#nothingKept ?? ((await this.#judgeAge(index, this.files)) ? 'age' : this.#bytesMax - bytes)
     })
     return room

@@ -59,6 +59,15 @@ export class Backfill {
     return latestView !== null && hasFeature(latestView, BACKFILL) && this.#archive !== undefined
   }
 
+  /** Whether another present server has all that this one must keep. */
+  get isDispensable(): boolean {
+    const earliest = this.#archive!.extent?.earliest ?? 0
+    const keepsAsMuch = (reach: Reach): boolean =>
+      (reach.cause === 'age' || reach.cause === 'size') && !keepsMore(this.#limits, reach, reach.cause)
+    const reaches = this.others.present.flatMap(server => this.others.reachOf(server) ?? [])
+    return reaches.some(reach => reach.state === 'whole' && (reach.index <= earliest || keepsAsMuch(reach)))
+  }
+
   /**
    * A server that reads the messages of `group.send` replays its gap, and so needs all records of it. So does every
    * server of the previous release.

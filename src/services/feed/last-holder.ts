@@ -40,7 +40,7 @@ export class LastHolder {
   }
 
   poll(): void {
-    if (this.#done !== undefined && this.#fetchers.length === 0) this.end()
+    if (this.#done !== undefined && (this.#fetchers.length === 0 || this.#makesWay)) this.end()
   }
 
   end(): void {
@@ -50,13 +50,28 @@ export class LastHolder {
     done?.()
   }
 
-  /** A joiner gets an untrimmed log with its transfer. */
+  /**
+   * Nobody leads while the leader waits, so its exports and the expiry of maps pause. Only one member leads at a time.
+   * So if all servers leave at once, the last one with the history still waits.
+   */
+  get #makesWay(): boolean {
+    const { engine, clock } = this.#context
+    return engine.status.leader(clock.now())?.incarnation === engine.self.incarnation && this.#backfill.isDispensable
+  }
+
+  /** The servers that may still need messages of this one. */
   get #fetchers(): Peer[] {
     const { journal, options } = this.#context
     const { others, isEnabled } = this.#backfill
     const keepsNothing = options.log?.keepMs === 0 || options.log?.keepBytes === 0
-    if (!isEnabled || keepsNothing || journal!.isIncomplete || journal!.persisted.trimmedIndex === 0) return []
-    return others.present.filter(server => (others.reachOf(server)?.state ?? 'fetching') === 'fetching')
+    if (!isEnabled || keepsNothing || journal!.isIncomplete) return []
+    const earliest = journal!.port.archive!.extent?.earliest ?? 0
+    return others.present.filter(server => {
+      const reach = others.reachOf(server)
+      // A joiner gets an untrimmed log with its transfer.
+      if (reach === undefined) return journal!.persisted.trimmedIndex > 0
+      return reach.state === 'fetching' && reach.index > earliest
+    })
   }
 
   readonly #giveUp = (): void => {

@@ -97,6 +97,47 @@ describe('a server with an empty disk', () => {
   })
 })
 
+describe('while a server fetches the history', { tags: 'slow' }, () => {
+  async function fetchSlowly(world, ...names) {
+    for (const name of names) world.shape({ bytesPerMs: 30 }, name)
+    await Promise.all(names.map(name => world.serve(name)))
+    await world.run(500)
+  }
+
+  test('one that has nothing for it leaves at once', async () => {
+    const { world } = await withBacklog()
+    await fetchSlowly(world, 'd', 'e')
+    await world.leave('e')
+    expect(world.waits.e?.remedy ?? '').not.toMatch(/fetching the history/)
+    expect(historyOf(world, 'd').state).toBe('fetching')
+  })
+
+  test('the leader makes way for another one, and the last one with the history waits', async () => {
+    const { world } = await withBacklog(new FeedWorld(), async world => {
+      for (const name of 'abc') await world.leave(name).then(() => world.serve(name, { witness: undefined }))
+    })
+    await fetchSlowly(world, 'd')
+    const leaving = Promise.all([...'abc'].map(name => world.groups[name].leave()))
+    await world.runUntil(() => !world.groups.d.view.members.some(({ name }) => name === 'a'))
+    expect(historyOf(world, 'd').state).toBe('fetching')
+    await world.until(leaving)
+    expect(historyOf(world, 'd')).toMatchObject({ index: 0, state: 'whole' })
+  })
+})
+
+test('a server fetches what it has deleted on a full disk, once it has room again', { tags: 'slow' }, async () => {
+  const { world } = await withBacklog(new FeedWorld({ keepBytes: 1e6 }))
+  const disk = world.disk('c', 'log')
+  disk.bytesMax = disk.files.values().reduce((sum, { length }) => sum + length, 0)
+  await world.publish(10, LARGE)
+  expect(await warningsOf('TUTTI_HISTORY_SHORT')).toEqual([expect.stringMatching(/disk was full/)])
+  await world.leave('c')
+  disk.bytesMax = 1e7
+  await world.serve('c')
+  await world.run(500)
+  expect(historyOf(world, 'c')).toMatchObject({ index: 0, state: 'whole' })
+})
+
 test('no message is lost if each server falls behind before the last one has fetched its gap', {
   tags: 'slow',
 }, async () => {
@@ -168,15 +209,22 @@ describe('a position that the present servers lack', () => {
   })
 
   test.each([
-    [{ keepBytes: 30_000 }, /reached log.keepBytes/],
-    [{ keepMs: 3_000 }, /older than log.keepMs/],
-  ])('fails at once beside a dead server with the same limits %o, also after restarts', async (limits, cause) => {
+    [{ keepBytes: 30_000 }, true, /reached log.keepBytes/],
+    [{ keepBytes: 30_000 }, false, /reached log.keepBytes/],
+    [{ keepMs: 3_000 }, true, /older than log.keepMs/],
+    [{ keepMs: 3_000 }, false, /older than log.keepMs/],
+  ])('fails at once beside a dead server with the same limits %o, cause noted: %s', async (limits, isNoted, cause) => {
     allowWarnings('TUTTI_HISTORY_SHORT')
     const { world, cursor } = await withBacklog(new FeedWorld(limits))
     world.crash('a')
     await world.run(5_000)
     await world.publish(30, LARGE)
-    for (const name of 'bc') world.crash(name)
+    for (const name of 'bc') {
+      world.crash(name)
+      // Release 0.11 does not note why a history begins.
+      const { files } = world.disk(name, 'log')
+      if (!isNoted) for (const path of files.keys()) if (path.startsWith('kept/begins-')) files.delete(path)
+    }
     await Promise.all([...'bc'].map(name => world.serve(name)))
     expect((await resume(world, cursor, 500)).error).toMatchObject({
       code: 'ERR_TUTTI_CURSOR',
