@@ -117,6 +117,7 @@ test('the last member with the whole log leaves only once a joiner has it', asyn
   const left = a.group.leave()
   const b = await open('b')
   await sim.until(left)
+  await sim.runUntil(() => b.log.some(line => line.startsWith('recovered')))
   expect(messages(b)).toEqual(['1 late'])
 })
 
