@@ -202,6 +202,8 @@ export class Backfill {
 
   #announce(): void {
     const message = pack(['reach', this.#reach] satisfies FeedMessage)
+    // A limit that small leaves no room for a transfer either, which the joiner reports.
+    if (message.length > this.#channel.payloadBytesMax) return
     for (const { incarnation } of this.others.present)
       this.#channel.tell(incarnation, message, CONTROL).catch(this.#context.onSendError)
   }

@@ -111,7 +111,9 @@ describe('at the start', () => {
           const [before, wasIntact] = [filesOf(world, name), await isIntact(world, name)]
           const what = `${JSON.stringify(harm)}, ${order}`
           expect(await restart(world, order), what).toEqual([WRITES, WRITES, WRITES])
-          const aside = [...world.disk(name, 'log').files.keys()].flatMap(path => path.split('/')[1] ?? [])
+          const aside = [...world.disk(name, 'log').files.keys()].flatMap(
+            path => /^damaged-.*\/(.*)/.exec(path)?.[1] ?? [],
+          )
           expect(aside.sort(), what).toEqual(wasIntact ? [] : [...before.keys()])
         }
       }

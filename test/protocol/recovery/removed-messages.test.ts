@@ -131,13 +131,15 @@ describe.each([
 })
 
 test('a member whose disk has no room for them says so, and joins', { tags: 'slow' }, async () => {
+  // The attempt fills the disk for a moment, in which the log may write too.
+  allowWarnings('TUTTI_DISK')
   const world = new Copied({ quorumMin: 2, expect: 2 })
   await world.restoreTwo(a => world.fill(a, 50))
   world.disk('a', 'log').bytesMax = [...world.copy('a').values()].reduce((sum, { length }) => sum + length, 9_000)
   const [a] = await world.restart('a')
   expect(a.texts).toEqual(['yesterday', 'tomorrow'])
   expect(world.removals).toMatchObject([{ file: null }])
-  expect(world.warnings[0]).toMatch(/could not be kept: .*ENOSPC/)
+  expect(world.warnings).toContainEqual(expect.stringMatching(/could not be kept: .*ENOSPC/))
   expect(world.kept('a')).toEqual([])
 })
 
