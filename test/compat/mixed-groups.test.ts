@@ -4,7 +4,7 @@ import { type Group, type JoinOptions, openGroup } from 'tutti'
 import { describe, expect, test } from 'vitest'
 import { loadRelease } from '../../src/sim/release.js'
 import { Simulation } from '../setup/any-hosts.js'
-import { EVERY_CASE, SOAK } from '../tier.js'
+import { casesInCi, SOAK } from '../tier.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 import { buildRelease, hasRelease, PREVIOUS_RELEASE } from './release.js'
 
@@ -20,7 +20,7 @@ const LIMITS = { windowBytesMax: 131_072 }
 const SEEDS = Array.from({ length: SOAK ? 20 : 1 }, (_, i) => i + 1)
 
 /** The members that run the release. The first member coordinates, orders and, in a Byzantine group, is the primary. */
-const MIXES = EVERY_CASE ? ['a', 'ac', 'bcd'] : ['a', 'bcd']
+const MIXES = ['a', 'bcd', 'ac']
 
 const MODES: Record<string, (name: string) => JoinOptions> = {
   FIFO: () => ({ order: 'fifo' }),
@@ -69,7 +69,8 @@ class Member {
 
 describe.runIf(hasRelease())(`members of ${PREVIOUS_RELEASE} beside current ones (git history)`, () => {
   describe.each(Object.keys(MODES))('deliver everything in order under load and loss: %s', mode => {
-    test.each(SEEDS.flatMap(seed => MIXES.map(old => [old, seed] as const)))('old: %s, seed %i', async (old, seed) => {
+    const mixes = casesInCi(MIXES, [Object.keys(MODES).indexOf(mode) % 2])
+    test.each(SEEDS.flatMap(seed => mixes.map(old => [old, seed] as const)))('old: %s, seed %i', async (old, seed) => {
       const release = await loadRelease(buildRelease())
       const sim = new Simulation({ seed })
       const joining: Promise<Member>[] = []

@@ -1,6 +1,7 @@
 import type { JoinOptions } from 'tutti'
 import { describe, expect, it } from 'vitest'
 import { World } from '../setup/world.js'
+import { casesInCi } from '../tier.js'
 
 const CLIENT = { voter: false }
 /** At this rate, the large message takes four seconds. */
@@ -153,9 +154,12 @@ describe('a joiner that has waited for a large message for 30 s', { tags: 'slow'
     return joinsMs
   }
 
-  it.each([0, 35_000])('does not get in when a visitor leaves after %i ms, so the message arrives', async stayMs => {
-    expect((await visitedFor(stayMs)).filter(atMs => atMs < stayMs + 55_000)).toHaveLength(1)
-  })
+  it.each(casesInCi([0, 35_000], [0]))(
+    'does not get in when a visitor leaves after %i ms, so the message arrives',
+    async stayMs => {
+      expect((await visitedFor(stayMs)).filter(atMs => atMs < stayMs + 55_000)).toHaveLength(1)
+    },
+  )
 
   it('gets in when an earlier member leaves, and the message still arrives', async () => {
     const joinsMs = await visitedFor(35_000, world => world.at(world.nowMs + 40_000, () => world.groups.d.leave()))

@@ -5,6 +5,7 @@ import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { HeldRecords } from '../../src/runtime/held-records.js'
 import { Simulation } from '../setup/any-hosts.js'
 import { SMALL_WINDOW } from '../setup/world.js'
+import { casesInCi } from '../tier.js'
 import { allowWarnings, warningsOf } from '../warnings/warnings.js'
 
 const HELD_BYTES_MAX = 2_000
@@ -36,37 +37,40 @@ describe('a joiner that receives a long log while the others send', () => {
     ['and another member crashes', () => sim.crash('b')],
     ['and crashes, and returns', () => sim.crash('c')],
   ]
-  test.each(disturbances)('keeps few of their messages, and has all in the end %s', async (_, disturb) => {
-    allowWarnings('TUTTI_WAITING')
-    const [a, b] = [await open('a'), await open('b')]
-    for (let i = 0; i < 200; i++) await sim.until(a.group.send(`${i}`.padEnd(2_000)))
-    const add = vi.spyOn(HeldRecords.prototype, 'add')
-    onTestFinished(() => add.mockRestore())
-    let c: Opened | undefined
-    const join = () =>
-      open('c').then(
-        opened => (c = opened),
-        () => {},
-      )
-    void join()
-    await sim.runUntil(() => a.group.view.members.length === 3)
-    let sent = 0
-    for (let i = 0; c === undefined; i++) {
-      if (a.group.offer(`new ${i}`.padEnd(200))) sent++
-      if (i === 30) {
-        await disturb()
-        if (disturb === disturbances[3][1]) void join()
+  test.each(casesInCi(disturbances, [0, 3]))(
+    'keeps few of their messages, and has all in the end %s',
+    async (_, disturb) => {
+      allowWarnings('TUTTI_WAITING')
+      const [a, b] = [await open('a'), await open('b')]
+      for (let i = 0; i < 200; i++) await sim.until(a.group.send(`${i}`.padEnd(2_000)))
+      const add = vi.spyOn(HeldRecords.prototype, 'add')
+      onTestFinished(() => add.mockRestore())
+      let c: Opened | undefined
+      const join = () =>
+        open('c').then(
+          opened => (c = opened),
+          () => {},
+        )
+      void join()
+      await sim.runUntil(() => a.group.view.members.length === 3)
+      let sent = 0
+      for (let i = 0; c === undefined; i++) {
+        if (a.group.offer(`new ${i}`.padEnd(200))) sent++
+        if (i === 30) {
+          await disturb()
+          if (disturb === disturbances[3][1]) void join()
+        }
+        await sim.run(2)
       }
-      await sim.run(2)
-    }
-    expect(200 * sent).toBeGreaterThan(2 * HELD_BYTES_MAX)
-    // The joiner has dropped what it held.
-    expect(add).toHaveReturnedWith(true)
-    await sim.until(a.group.send('last'))
-    await sim.runUntil(() => c!.lines.at(-1)?.endsWith('last') ?? false)
-    expect(c!.lines).toEqual(a.lines)
-    expect(b.lines).toEqual(a.lines.slice(0, b.lines.length))
-  })
+      expect(200 * sent).toBeGreaterThan(2 * HELD_BYTES_MAX)
+      // The joiner has dropped what it held.
+      expect(add).toHaveReturnedWith(true)
+      await sim.until(a.group.send('last'))
+      await sim.runUntil(() => c!.lines.at(-1)?.endsWith('last') ?? false)
+      expect(c!.lines).toEqual(a.lines)
+      expect(b.lines).toEqual(a.lines.slice(0, b.lines.length))
+    },
+  )
 })
 
 describe('an application that reads its log more slowly than a feed runs', () => {

@@ -7,6 +7,7 @@ import { WORKLOADS } from '../../src/cli/sim.js'
 import { FaultLog } from '../../src/sim/account/fault-log.js'
 import { PacketLog } from '../../src/sim/account/packet-log.js'
 import { PacketNamer } from '../../src/sim/account/packet-namer.js'
+import { casesInCi } from '../tier.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 
 allowWarnings(...FAULT_WARNINGS)
@@ -153,23 +154,27 @@ describe('the lines of a run', () => {
     expect(parseTrace(run.lines().join('\n'))).toEqual(run.trace)
   })
 
-  test.each(WORKLOADS)('of %s have faults, and packets that change nothing', { tags: 'slow' }, async name => {
-    const size = { messages: { members: 3, seconds: 15, messages: 20 }, steady: { members: 3 } }[name as string]
-    const options = { ...size, congested: false, sealed: WORKLOADS.indexOf(name) % 2 === 0 }
-    const plain = await WORKLOAD_OF[name](options).run(1)
-    const detailed = await WORKLOAD_OF[name]({ ...options, packets: [0, 3_000] }).run(1)
-    expect(detailed.hash).toBe(plain.hash)
+  test.each(casesInCi(WORKLOADS, [0, 1, 2, 3]))(
+    'of %s have faults, and packets that change nothing',
+    { tags: 'slow' },
+    async name => {
+      const size = { messages: { members: 3, seconds: 15, messages: 20 }, steady: { members: 3 } }[name as string]
+      const options = { ...size, congested: false, sealed: WORKLOADS.indexOf(name) % 2 === 0 }
+      const plain = await WORKLOAD_OF[name](options).run(1)
+      const detailed = await WORKLOAD_OF[name]({ ...options, packets: [0, 3_000] }).run(1)
+      expect(detailed.hash).toBe(plain.hash)
 
-    const [begun, ended] = [faultsIn(plain.lines(), 'begins'), faultsIn(plain.lines(), 'ends')]
-    expect(ended.length).toBeGreaterThan(0)
-    expect(begun).toEqual(expect.arrayContaining(ended))
+      const [begun, ended] = [faultsIn(plain.lines(), 'begins'), faultsIn(plain.lines(), 'ends')]
+      expect(ended.length).toBeGreaterThan(0)
+      expect(begun).toEqual(expect.arrayContaining(ended))
 
-    const isPacket = (line: string) => /"event":"packet"| packet .* -> /.test(line)
-    expect(detailed.lines().filter(line => !isPacket(line))).toEqual(plain.lines())
-    const packets = detailed.lines().filter(isPacket)
-    expect(packets.length).toBeGreaterThan(20)
-    expect(packets.filter(line => /\n|undefined|\[object/.test(line))).toEqual([])
-  })
+      const isPacket = (line: string) => /"event":"packet"| packet .* -> /.test(line)
+      expect(detailed.lines().filter(line => !isPacket(line))).toEqual(plain.lines())
+      const packets = detailed.lines().filter(isPacket)
+      expect(packets.length).toBeGreaterThan(20)
+      expect(packets.filter(line => /\n|undefined|\[object/.test(line))).toEqual([])
+    },
+  )
 
   test.each([[[5, 4]], [[-1, 4]], [[1]], ['1..4'], [[0, Number.NaN]]])('refuse the period %j', packets => {
     expect(() => messageWorkload({ packets } as never)).toThrow('packets must be [fromMs, toMs]')

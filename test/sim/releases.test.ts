@@ -26,9 +26,10 @@ describe.runIf(hasRelease(PREVIOUS_RELEASE))('the previous release', { tags: 'sl
     await expect(loadRelease(packageOf('0.0.0'))).rejects.toThrow(`must have ${version} or a later one`)
   })
 
-  test.each(Object.entries(WORKLOAD_OF))('shares a group with this one in %s', async (_, workloadOf) => {
+  test.each(Object.entries(WORKLOAD_OF))('shares a group with this one in %s', async (name, workloadOf) => {
+    const size = SOAK ? {} : { messages: { members: 4, seconds: 15, messages: 20 }, steady: { members: 3 } }[name]
     const release = await loadRelease(buildRelease(PREVIOUS_RELEASE))
-    expect((await runWorkload(workloadOf({ release }), 1, SOAK ? 10 : 1)).failed).toEqual([])
+    expect((await runWorkload(workloadOf({ ...size, release }), 1, SOAK ? 10 : 1)).failed).toEqual([])
   })
 
   test.each(['state', 'recovery', 'outages', 'feed'] as const)('is replaced on servers with logs in %s', async name => {

@@ -3,7 +3,7 @@ import { judge } from '../../campaigns/cluster/checker.js'
 import { runWorkload } from '../../campaigns/workload.js'
 import { STEADY_CHECKERS } from '../../campaigns/workloads/steady/checkers.js'
 import { steadyWorkload } from '../../campaigns/workloads/steady/run.js'
-import { byTier, casesByTier } from '../tier.js'
+import { byTier, casesInCi, FULL } from '../tier.js'
 
 describe('the checkers', () => {
   const site = { members: 9, hasPeers: false, disks: 0, roundTripMs: 0.4, bytesPerMs: 125_000 }
@@ -67,11 +67,14 @@ const VARIANTS = [
   { members: 9, servers: 3, logs: true, confirm: 'majority' },
 ]
 
-test.each(casesByTier(VARIANTS, [0]))('a stable group holds the bounds with %j', async options => {
-  const { failed, figures } = await runWorkload(steadyWorkload(options), 1, byTier(1, 1, 20))
-  expect(failed).toEqual([])
-  expect(figures['lone calls']).toBeGreaterThan(50)
-})
+test.each(FULL ? casesInCi(VARIANTS, [0, 3]) : VARIANTS.slice(0, 1))(
+  'a stable group holds the bounds with %j',
+  async options => {
+    const { failed, figures } = await runWorkload(steadyWorkload(options), 1, byTier(1, 1, 20))
+    expect(failed).toEqual([])
+    expect(figures['lone calls']).toBeGreaterThan(50)
+  },
+)
 
 test('a group cannot be smaller than its servers', async () => {
   await expect(runWorkload(steadyWorkload({ members: 3, servers: 5 }), 1, 1)).rejects.toThrow('at least 5, not 3')

@@ -8,7 +8,7 @@ import type { ByzantineReport } from '../../../src/protocol/byzantine/messages.j
 import { StreamArrivals } from '../../../src/protocol/byzantine/transport/arrivals.js'
 import { QuorumReports } from '../../../src/protocol/byzantine/transport/quorum-reports.js'
 import { type App, ByzantineWorld } from '../../setup/byzantine-world.js'
-import { EVERY_CASE } from '../../tier.js'
+import { casesInCi } from '../../tier.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 import { BYTES_PER_MS, flood, goodputAt, LINKS } from './flood.js'
 
@@ -71,7 +71,7 @@ describe('links', { tags: 'slow' }, () => {
     ['large messages', { senders: 3, messageBytes: 1_000_000, bufferKiB: 208, measureMs: 4_000 }, 0.75, 1.3],
   ]
 
-  test.each(cases.filter(([, { members }]) => EVERY_CASE || members === undefined))(
+  test.each(casesInCi(cases, [0, 4, 6]))(
     'the link is filled without a round change: %s',
     async (_, changes, goodputMin, wireMax) => {
       const timeOut = vi.spyOn(Consensus.prototype, 'timeOut')

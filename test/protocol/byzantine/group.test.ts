@@ -3,7 +3,7 @@ import { lock } from 'tutti/lock'
 import { Simulation } from 'tutti/sim'
 import { describe, expect, test } from 'vitest'
 import { ByzantineWorld, members } from '../../setup/byzantine-world.js'
-import { SOAK } from '../../tier.js'
+import { EVERY_CASE, SOAK } from '../../tier.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
 const code = (name: string) => ({ code: `ERR_TUTTI_${name}` })
@@ -166,7 +166,7 @@ describe('restarts', () => {
     tags: 'slow',
   }, async () => {
     const outcomes = new Set<number>()
-    for (let cutMs = 0; !outcomes.has(4); cutMs += SOAK ? 0.05 : 0.5) {
+    for (let cutMs = 0; !outcomes.has(4); cutMs += SOAK ? 0.05 : EVERY_CASE ? 0.5 : 1.5) {
       const world = new ByzantineWorld(LOGGED)
       const before = await world.startAll()
       await world.talk(before[1], 1)

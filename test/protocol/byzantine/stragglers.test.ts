@@ -26,7 +26,7 @@ describe('a member behind a slow port', { tags: 'slow' }, () => {
   ]
   if (EVERY_CASE) cases.push(['for several measurements of the floor, and primaries', { measureMs: 35_000 }, 0.8])
 
-  test.each(casesInCi(cases, [0, 5]))('fills it with data: %s', async (_, changes, goodputMin, wireMax = 1.5) => {
+  test.each(casesInCi(cases, [0]))('fills it with data: %s', async (_, changes, goodputMin, wireMax = 1.5) => {
     const figures = await simulateLinks({ ...base, ...changes })
     expect(figures.goodput).toBeGreaterThan(goodputMin)
     expect(figures.wireBytesPerByte).toBeLessThan(wireMax)

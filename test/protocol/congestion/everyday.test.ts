@@ -26,7 +26,8 @@ const TARGETS: [names: RegExp, Score][] = [
 
 const CHOSEN = byTier(/^frames-(pause|doze-pair)\//, /./)
 /** These need many seeds, or are variants of a scenario that CI runs. */
-const COSTLY = /^(loss5-bursts|jitter5|policer)-|^(frames|requests)-(loss|policer)|^far-joins/
+const COSTLY =
+  /^(loss5-bursts|jitter5|two-groups)|^policer-|^(frames|requests|bursts)-(loss|policer)|^far-(joins|rerouted)/
 
 function missedTargets(name: string, score: Score): string[] {
   return TARGETS.filter(([names]) => names.test(name))

@@ -6,7 +6,7 @@ import { median } from '../../../bench/harness/figures.js'
 import { LINK_SCENARIOS } from '../../../bench/links/scenarios.js'
 import { simulateLinks } from '../../../bench/links/simulated.js'
 import { ORDERS } from '../../../campaigns/order-mix.js'
-import { EVERY_CASE } from '../../tier.js'
+import { casesInCi, EVERY_CASE } from '../../tier.js'
 
 describe.each([undefined, 3])('among ten members with votersMax %s', votersMax => {
   const play = (name: string, seed = 1) =>
@@ -21,7 +21,7 @@ describe.each([undefined, 3])('among ten members with votersMax %s', votersMax =
       { seed },
     )
 
-  test.each(['slow', 'feed-slow', 'policer'])(
+  test.each(casesInCi(['slow', 'feed-slow', 'policer'], votersMax ? [0, 1] : [1, 2]))(
     'the sender keeps to the bottleneck in %s, with few reports',
     async name => {
       const runs = []

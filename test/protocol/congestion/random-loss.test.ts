@@ -70,7 +70,7 @@ test.each([
   expect(onParity.mock.calls.length > 0).toBe(hasParity)
 })
 
-test('loss in a view of 500 members causes no implosion of reports at the sender', { tags: 'slow' }, () => {
+test('loss in a view of 500 members causes no implosion of reports at the sender', { tags: 'soak' }, () => {
   const view = warmView(500, 7)
   const onControl = vi.spyOn(view.hosts[SENDER].streams, 'onControl')
   for (const host of view.hosts) host.loss = 0.01

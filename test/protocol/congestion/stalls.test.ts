@@ -47,7 +47,7 @@ describe('while processes wait for a processor', () => {
     ['four/8M', 'datagrams', LOSSY, 0.5],
   ] as const
 
-  test.each(SOAK ? cases : cases.slice(EVERY_CASE ? 0 : 1, 3))(
+  test.each(SOAK ? cases : cases.slice(EVERY_CASE ? 0 : 2, 3))(
     '%s keeps its rate on the path %s',
     async (name, path, changes, goodputMin) => {
       // With such stalls, single runs differ by a third.

@@ -28,8 +28,7 @@ const TARGETS: [names: RegExp, Target][] = [
   [/rtt20/, { goodput: 0.25 }],
 ]
 
-const IN_CI =
-  /^((one|four-q32|total|slow|peers|loss1|tcp.*|sealed|direct.*|one-stalls|byzantine-slow)\/8M|(loss5|tcp-q1024|ten)\/208K)$/
+const IN_CI = /^((total|slow|peers|loss1|tcp|sealed|direct|one-stalls)\/8M|(loss5|ten)\/208K)$/
 const isChosen = ({ name }: LinkScenario) => SOAK || IN_CI.test(name)
 
 test.each(STEADY_SCENARIOS.filter(isChosen))('$name fills its link, and stays together', async scenario => {
@@ -85,7 +84,7 @@ test.each(EVERY_CASE ? SHARED : SHARED.slice(0, 1))(
   },
 )
 
-test('random loss on a path with jitter does not hold the window at its minimum', async () => {
+test('random loss on a path with jitter does not hold the window at its minimum', { tags: 'soak' }, async () => {
   const scenario = { ...LINK_SCENARIOS.find(each => each.name === 'jitter5/8M')!, loss: 0.05 }
   const goodputs = []
   for (let seed = 1; seed <= 19; seed++) goodputs.push((await simulateLinks(scenario, { seed })).goodput)

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { loadRelease } from '../../../src/sim/release.js'
 import { buildRelease, hasRelease } from '../../compat/release.js'
 import { type Application, namesIn } from '../../setup/logged-world.js'
+import { casesInCi } from '../../tier.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 import { GUEST, MajorityWorld } from './world.js'
 
@@ -66,15 +67,19 @@ const STALLS = [
   { stalled: 'z', ms: 8_000, changed: 'y', votersMax: 3 },
 ]
 
-test.each(STALLS)('a join or leave in a stall stops nothing: %o (M7)', { tags: 'slow' }, async stall => {
-  const { stalled, ms, changed, votersMax } = stall
-  const world = await Deployment.start({ votersMax })
-  await world.expectUndisturbed(() => {
-    world.pause(stalled, ms)
-    return changed === 'new' ? world.spawn(changed, GUEST) : world.apps[changed].group.leave()
-  })
-  expect(namesIn(world.apps.b).includes(changed)).toBe(changed === 'new')
-})
+test.each(casesInCi(STALLS, [1, 2, 4, 7, 10]))(
+  'a join or leave in a stall stops nothing: %o (M7)',
+  { tags: 'slow' },
+  async stall => {
+    const { stalled, ms, changed, votersMax } = stall
+    const world = await Deployment.start({ votersMax })
+    await world.expectUndisturbed(() => {
+      world.pause(stalled, ms)
+      return changed === 'new' ? world.spawn(changed, GUEST) : world.apps[changed].group.leave()
+    })
+    expect(namesIn(world.apps.b).includes(changed)).toBe(changed === 'new')
+  },
+)
 
 test('an early answer does not count after another stall, and the joiner learns whom it waits for (M7)', {
   tags: 'slow',

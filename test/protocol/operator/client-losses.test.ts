@@ -124,7 +124,7 @@ describe('a client reports nothing after', () => {
 })
 
 describe('kept-or-reported', SLOW, () => {
-  test.each(Array.from({ length: byTier(1, 3, 300) }, (_, i) => i + 1))(
+  test.each(Array.from({ length: byTier(1, 1, 300) }, (_, i) => i + 1))(
     'holds for a client that is away during any three events (seed %i)',
     async seed => {
       const random = new SeededRandom(seed)

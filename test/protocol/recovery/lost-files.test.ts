@@ -9,7 +9,7 @@ import { logFilesOf, replaceFile } from '../../../campaigns/damage.js'
 import { FORMS, type Form } from '../../contract/forms.js'
 import { Site } from '../../contract/site.js'
 import { LoggedWorld } from '../../setup/logged-world.js'
-import { SOAK } from '../../tier.js'
+import { EVERY_CASE, SOAK } from '../../tier.js'
 import { allowWarnings, warningsOf } from '../../warnings/warnings.js'
 
 allowWarnings('TUTTI_HISTORY_SHORT', 'TUTTI_LOG_DAMAGED', 'TUTTI_LOG_REPLACED', 'TUTTI_WAITING')
@@ -106,7 +106,7 @@ describe.each(Object.entries(ALL_FORMS))('%s', (_, form) => {
   test('cleanups at random times under load lose no write', async () => {
     // A cleanup can take the file of a checkpoint that is being written.
     allowWarnings('TUTTI_CHECKPOINT_FAILED')
-    for (let seed = 1; seed <= (SOAK ? 30 : 2); seed++) {
+    for (let seed = 1; seed <= (SOAK ? 30 : EVERY_CASE ? 2 : 1); seed++) {
       const random = new SeededRandom(seed)
       const hasState = form.dedicated === undefined
       const shop = await Shop.open(form, { hasState }, seed)

@@ -19,9 +19,9 @@ describe.each([
   ['in the core', {}, 0],
   ['as followers', { votersMax: 3 }, 1],
 ])('of six clients %s, four keep their locks and leaderships', (_, options, parity) => {
-  // CI has each pair in one of the two kinds of group.
-  const half = PAIRS.filter((_, i) => (i + Math.floor(i / 6)) % 2 === parity)
-  test.each(byTier([['vanishes', 'vanishes']], EVERY_CASE ? PAIRS : half))(
+  // CI has each fault first and second in both kinds of group.
+  const some = PAIRS.filter((_, i) => i % 6 === (Math.floor(i / 6) + 1 + parity) % 6)
+  test.each(byTier([['vanishes', 'vanishes']], EVERY_CASE ? PAIRS : some))(
     'while one %s and another %s',
     async (first, second) => {
       // The second fault meets the view change of the first.

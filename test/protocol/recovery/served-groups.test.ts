@@ -12,6 +12,7 @@ import { loadRelease } from '../../../src/sim/release.js'
 import { buildRelease, hasRelease } from '../../compat/release.js'
 import { votersIn } from '../../setup/logged-world.js'
 import { SERVER, ServedWorld, WITNESS } from '../../setup/served-world.js'
+import { casesInCi } from '../../tier.js'
 import { allowWarnings } from '../../warnings/warnings.js'
 
 const COUNTER = { initial: () => 0, apply: (count: number) => count + 1 }
@@ -143,7 +144,7 @@ test('an operator can remove one server of three, but not a second', { tags: 'sl
   await expect(world.until(removeMember(operator, 'b', 10_000))).rejects.toThrow('could not write without b')
 })
 
-test.runIf(hasRelease()).each([1, 2, 3])(
+test.runIf(hasRelease()).each(casesInCi([1, 2, 3], [0]))(
   'witnesses and a client of the previous release take part (seed %i)',
   { tags: 'slow' },
   async seed => {

@@ -2,6 +2,7 @@ import { text } from 'node:stream/consumers'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
+import { casesInCi, EVERY_CASE } from '../../tier.js'
 import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 import { clientNames, SERVER, SERVERS, Site } from './site.js'
 
@@ -80,7 +81,7 @@ describe('clients that reach only the servers', () => {
 describe('clients that reach each other', () => {
   const relayedBytes = (site: Site) => SERVERS.reduce((sum, name) => sum + site.groups[name].stats().relayedBytes, 0)
 
-  test.each(SIZES)('%i talk directly, also beside one that is relayed', slow, async count => {
+  test.each(casesInCi(SIZES, [0]))('%i talk directly, also beside one that is relayed', slow, async count => {
     const site = await new Site().addServers()
     await site.addClients(clientNames(count))
     const direct = site.clients
@@ -141,7 +142,7 @@ describe('faults', () => {
     Object.keys(FAILURES).flatMap(how => ['a', 'b'].map(name => ({ count, how, name }))),
   )
 
-  test.each(cases)(
+  test.each(casesInCi(cases, [0, 3, 4, 7, 8]))(
     '$count clients wait less than 0.5 s if the relay $name $how',
     slow,
     async ({ count, how, name }) => {
@@ -167,7 +168,7 @@ describe('faults', () => {
     ),
   )
 
-  test.each(losses)(
+  test.each(casesInCi(losses, [0, 2, 5, 6, 10]))(
     'a client of $count that loses $server $how gets no other one excluded; busy: $isBusy',
     slow,
     async ({ count, how, server, isBusy }) => {
@@ -183,7 +184,9 @@ describe('faults', () => {
     },
   )
 
-  test.each(SIZES.flatMap(count => [600, 3_000].map(failureTimeoutMs => ({ count, failureTimeoutMs }))))(
+  const outages = SIZES.flatMap(count => [600, 3_000].map(failureTimeoutMs => ({ count, failureTimeoutMs })))
+
+  test.each(casesInCi(outages, [0, 3]))(
     '$count clients outlast a gateway that forgets its ports, with a timeout of $failureTimeoutMs ms',
     slow,
     async ({ count, failureTimeoutMs }) => {
@@ -298,30 +301,35 @@ describe('the load of the servers', slow, () => {
   }
 
   test('grows no faster than the number of idle clients', async () => {
-    const [some, many] = [await idlePackets(30), await idlePackets(100)]
+    const [some, many] = [await idlePackets(30), EVERY_CASE ? await idlePackets(100) : await idlePackets(45)]
     expect(some).toBeLessThan(600)
-    expect(many).toBeLessThan(4 * some)
+    expect(many).toBeLessThan((EVERY_CASE ? 4 : 1.8) * some)
   })
 
-  test.each([
+  const bulks = [
     { count: 4, bytesPerMs: 625 },
     { count: 8, bytesPerMs: 1_250 },
     { count: 14, bytesPerMs: 2_500 },
-  ])('$count bulk senders starve no heartbeat on links of $bytesPerMs kB/s', async ({ count, bytesPerMs }) => {
-    const site = await separated(count, new Site(), { ...SERVER, failureTimeoutMs: 600 })
-    await site.run(1_000)
-    site.shape({ bytesPerMs }, SERVERS)
-    const stops = site.clients.map(name => site.flood(name))
-    for (let i = 0; i < 80; i++) {
-      await site.run(100)
-      expect(SERVERS.filter(name => !site.groups[name].hasQuorum)).toEqual([])
-    }
-    for (const stop of stops) stop()
-    expect(site.excluded).toEqual([])
-    // Each message has 8 kB, and leaves a server once for each other client.
-    const capacity = (8 * SERVERS.length * bytesPerMs) / (8 * (count - 1))
-    expect(site.groups.client0.stats().messagesIn).toBeGreaterThan(capacity / 2)
-  })
+  ]
+
+  test.each(casesInCi(bulks, [0]))(
+    '$count bulk senders starve no heartbeat on links of $bytesPerMs kB/s',
+    async ({ count, bytesPerMs }) => {
+      const site = await separated(count, new Site(), { ...SERVER, failureTimeoutMs: 600 })
+      await site.run(1_000)
+      site.shape({ bytesPerMs }, SERVERS)
+      const stops = site.clients.map(name => site.flood(name))
+      for (let i = 0; i < 80; i++) {
+        await site.run(100)
+        expect(SERVERS.filter(name => !site.groups[name].hasQuorum)).toEqual([])
+      }
+      for (const stop of stops) stop()
+      expect(site.excluded).toEqual([])
+      // Each message has 8 kB, and leaves a server once for each other client.
+      const capacity = (8 * SERVERS.length * bytesPerMs) / (8 * (count - 1))
+      expect(site.groups.client0.stats().messagesIn).toBeGreaterThan(capacity / 2)
+    },
+  )
 
   test('stays within `bytesPerSecondMax`, and leaves room for their own messages', async () => {
     const site = await separated(4, new Site(), { ...SERVER, bytesPerSecondMax: 500_000 })

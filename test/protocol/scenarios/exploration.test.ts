@@ -5,7 +5,7 @@ import { EVERY_CASE, SOAK } from '../../tier.js'
 import { play } from './play.js'
 import { plotOf, shrink } from './plot.js'
 
-const SEEDS = SOAK ? 2_000 : EVERY_CASE ? 150 : 60
+const SEEDS = SOAK ? 2_000 : EVERY_CASE ? 150 : 30
 const SHARDS = SOAK ? 20 : 3
 
 /** For each fault the seed, and the smallest plot that leads to one. */
