@@ -154,3 +154,8 @@ test.each([
   expect(figures['of them kept files']).toBeGreaterThan(0)
   expect(figures['consumed messages']).toBeGreaterThan(figures['logged messages'])
 })
+
+test('clients that are followers rejoin after a restore', { tags: 'slow' }, async () => {
+  const { failed, figures } = await runWorkload(feedWorkload({ votersMax: 3, peers: true }), 960_006, 1)
+  expect([failed, figures['fault: backup and restore']]).toEqual([[], 1])
+})

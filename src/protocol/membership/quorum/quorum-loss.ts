@@ -77,7 +77,10 @@ export class QuorumLoss {
 
   pollSituation(nowMs: number): Stranded {
     const { view, self, role } = this.#context
-    const member = { isLogged: view.logged, isFullMember: isFullMember(view, self), neverVotes: role === 'non-voter' }
+    const neverVotes = role === 'non-voter'
+    // A client must search again also if `votersMax` makes it a follower. The servers may return from a backup.
+    const isClient = neverVotes && view.seats !== undefined
+    const member = { isLogged: view.logged, isFullMember: !isClient && isFullMember(view, self), neverVotes }
     return {
       forMs: nowMs - this.quorumAtMs,
       isReady: this.#pollReady(nowMs),
