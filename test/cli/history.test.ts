@@ -53,7 +53,7 @@ test('tutti sub and the pipe resume at a cursor, and refuse a foreign one', asyn
   expect(await pipe.first('unsubscribed')).toMatchObject({ cursor: expect.any(String) })
 })
 
-test('tutti serve keeps as much as it is told to, and a backup has none of it', async () => {
+test('tutti serve keeps as much as it is told to, and a backup can leave that out', async () => {
   allowWarnings('TUTTI_HISTORY_SHORT')
   const { servers, tutti, pipe, publish } = await served('--keep-bytes', '40MiB', '--keep-ms', '2d')
   await publish('first', [1])
@@ -69,7 +69,7 @@ test('tutti serve keeps as much as it is told to, and a backup has none of it', 
   expect((await runHere('log', dir)).stdout).toMatch(/^older messages in kept\/: \d+ files?, [\d.]+ MB$/m)
   const { segments, kept } = JSON.parse((await runHere('log', dir, '--json')).stdout)
   expect(kept.bytes).toBeLessThanOrEqual(40 * 2 ** 20)
-  expect(await runHere('backup', '--log', dir, file)).toMatchObject({ code: 0 })
+  expect(await runHere('backup', '--log', dir, file, '--no-history')).toMatchObject({ code: 0 })
   const segmentBytes = segments.reduce((sum: number, { bytes }: { bytes: number }) => sum + bytes, 0)
   expect(statSync(file).size).toBeLessThan(segmentBytes + 100_000)
   expect(await runHere('log', dir, '--adopt')).toMatchObject({ code: 0 })

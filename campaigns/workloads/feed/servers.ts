@@ -80,6 +80,8 @@ export class Servers {
     const cluster = this.#cluster
     for (const host of hosts) {
       await this.#until(`${host} is not healthy`, () => this.#isHealthy(host))
+      // The guarantee holds once all members are upgraded.
+      if (this.isMixed) continue
       const { id: process, group } = cluster.process(host)!
       const [reach, { expiredUpTo }] = [group!.stats().history?.index ?? 0, this.#retention]
       this.healthChecks.push({ process, atMs: cluster.sim.nowMs, reach, expiredUpTo })

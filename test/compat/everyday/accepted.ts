@@ -24,6 +24,13 @@ export const ACCEPTED: readonly Accepted[] = [
       'The count depends on the timing of the restart. Other seeds give 48 to 64 kB in the best release, and 52 to 63 kB now',
   },
   {
+    program: 'restart of two servers',
+    count: 'datagrams',
+    most: 310,
+    reason:
+      'Whenever the servers change, they tell each other how far back their histories reach. So a reader can wait for an absent one',
+  },
+  {
     program: 'daily maps',
     count: 'checkpoints',
     most: 6,

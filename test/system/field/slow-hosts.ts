@@ -94,9 +94,8 @@ export const slowHosts: Scenario[] = [
     inFull: true,
     async play(lab) {
       const [x] = await withIdleMember(lab, EXCLUDE_SLOW)
-      const views = x.of('view').length
       // The excluded member returns and is excluded again, so the newest view can have three members.
-      const hasExcluded = () => x.of('view').some(({ members }, i) => i >= views && members.length === 2)
+      const hasExcluded = () => sizesOf(x).join().includes('3,2')
       await x.eventually('excludes the member that does not read', hasExcluded)
       await x.deliversInAll(x.of('message').length + 2_000)
     },
@@ -110,12 +109,15 @@ async function block(member: Member): Promise<void> {
   await member.eventually('runs again', () => member.of('awake').length > before)
 }
 
+const sizesOf = (member: Member): number[] => member.of('view').map(({ members }) => members.length)
+
 /** Two members that send without a pause, and one whose application reads nothing. */
 async function withIdleMember(lab: Lab, join: object): Promise<Member[]> {
   const { hosts } = lab.lan(3)
   const senders = ['x', 'y'].map((name, i) => lab.program(hosts[i], name, 'member.mjs', { join, flood: true }))
   await lab.inOneView(senders)
   lab.program(hosts[2], 'idle', 'idle.mjs')
-  await Promise.all(senders.map(sender => sender.sees(3)))
+  // The member may be excluded again at once.
+  await Promise.all(senders.map(sender => sender.eventually('has seen 3 members', () => sizesOf(sender).includes(3))))
   return senders
 }
