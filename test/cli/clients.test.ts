@@ -4,6 +4,7 @@ import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { afterEach, describe, expect, onTestFinished, test } from 'vitest'
 import { killExamples } from '../system/examples/example.js'
+import { casesInCi } from '../tier.js'
 import { allowWarnings } from '../warnings/warnings.js'
 import { killAll, type Line, ownGroup, PipeProcess, runTutti } from './pipe-process.js'
 import { Servers } from './servers.js'
@@ -90,29 +91,32 @@ test('tutti chat --client does not advise /reform, which only a voter can do', a
   expect(client.output).not.toContain('/reform')
 })
 
-test.each(['SIGTERM', 'SIGKILL'] as const)('a client pipe confirms nothing after %s of the servers', async signal => {
-  const servers = new Servers()
-  const flags = ['orders', ...servers.network, '--client', '--map', 'orders']
-  const early = new PipeProcess('early', flags)
-  await servers.start()
-  const add = { op: 'add', key: 'k', value: 1 }
-  expect(await resultOf(early, add)).toMatchObject({ added: true })
+test.each(casesInCi(['SIGTERM', 'SIGKILL'] as const, [1]))(
+  'a client pipe confirms nothing after %s of the servers',
+  async signal => {
+    const servers = new Servers()
+    const flags = ['orders', ...servers.network, '--client', '--map', 'orders']
+    const early = new PipeProcess('early', flags)
+    await servers.start()
+    const add = { op: 'add', key: 'k', value: 1 }
+    expect(await resultOf(early, add)).toMatchObject({ added: true })
 
-  await servers.stop(signal)
-  const late = new PipeProcess('late', flags)
-  const held = resultOf(late, add)
-  // Longer than the failure timeout, after which a voter would continue alone.
-  const timeoutMs = 6_000
-  const writes = [add, { op: 'set', key: 'other', value: 1 }, { op: 'sync' }, { op: 'publish', topic: 't', data: 1 }]
-  const results = await Promise.all(writes.map(write => resultOf(early, { ...write, timeoutMs })))
-  expect(results.map(({ event }) => event)).toEqual(writes.map(() => 'error'))
-  await late.first('waiting')
-  expect(late.events.filter(({ event }) => event !== 'waiting')).toEqual([])
+    await servers.stop(signal)
+    const late = new PipeProcess('late', flags)
+    const held = resultOf(late, add)
+    // Longer than the failure timeout, after which a voter would continue alone.
+    const timeoutMs = 6_000
+    const writes = [add, { op: 'set', key: 'other', value: 1 }, { op: 'sync' }, { op: 'publish', topic: 't', data: 1 }]
+    const results = await Promise.all(writes.map(write => resultOf(early, { ...write, timeoutMs })))
+    expect(results.map(({ event }) => event)).toEqual(writes.map(() => 'error'))
+    await late.first('waiting')
+    expect(late.events.filter(({ event }) => event !== 'waiting')).toEqual([])
 
-  await servers.start()
-  expect(await held).toMatchObject({ added: false })
-  expect(await resultOf(early, add)).toMatchObject({ added: false })
-})
+    await servers.start()
+    expect(await held).toMatchObject({ added: false })
+    expect(await resultOf(early, add)).toMatchObject({ added: false })
+  },
+)
 
 test('a pipe queues its publications only with --queue', async () => {
   const servers = new Servers()

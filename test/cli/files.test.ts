@@ -205,7 +205,7 @@ describe('with several processes', { tags: 'slow' }, () => {
     expect(await bob.kill('SIGTERM')).toBe(0)
   })
 
-  test('a command that is run again completes the count of its receivers', async () => {
+  test('a command that is run again completes the count of its receivers', { tags: 'soak' }, async () => {
     const names = Array.from({ length: 50 }, (_, i) => `small-${i}`)
     for (const name of names) fileOf(name, 100)
     fileOf('last', 8_000_000)
@@ -305,7 +305,7 @@ describe('with several processes', { tags: 'slow' }, () => {
     expect([filesIn('bob'), contentOf('bob', 'a.iso').equals(content)]).toEqual([['a.iso', 'last'], true])
   })
 
-  test('an excluded receiver gets only what it lacks, also when the others have ended', async () => {
+  test('an excluded receiver gets only what it lacks, also when the others have ended', { tags: 'soak' }, async () => {
     fileOf('first', 1)
     const content = fileOf('a.iso', 1_500_000)
     const bob = receive('bob', '--count', '2', ...IMPATIENT)
@@ -338,6 +338,7 @@ describe('with several processes', { tags: 'slow' }, () => {
 
   test.runIf(hasRelease())(
     'an excluded sender sends again, in a group that the previous release has founded',
+    { tags: 'soak' },
     async () => {
       const content = fileOf('a.iso', 1_500_000)
       const main = join(buildRelease(), 'dist/src/cli/main.js')

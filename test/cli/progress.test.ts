@@ -72,7 +72,7 @@ test('chat sends a long line after the end of its input', async context => {
   await context.expect.poll(() => received.bytes).toBe(LARGE.length)
 })
 
-test('state loads a map for longer than --timeout', async context => {
+test('state loads a map for longer than --timeout', { tags: 'soak' }, async context => {
   const { where, group } = await receiver(context, { bytesPerSecondMax: 100_000 })
   const map = await ReplicatedMap.open(group, 'texts')
   await Promise.all(BATCH.map(({ data }, i) => map.set(`${i}`, data)))

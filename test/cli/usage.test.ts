@@ -209,7 +209,7 @@ describe('bench', { tags: 'slow' }, () => {
     expect(code).toBe(0)
   })
 
-  it('compares ordinary programs with the batch listener', async () => {
+  it('compares ordinary programs with the batch listener', { tags: 'soak' }, async () => {
     const args = ['--sizes', '100', '--members', '2', '--seconds', '0.3', '--repetitions', '1', '--json']
     const { programs } = JSON.parse((await runTutti(['bench', 'w0', ...args])).stdout)
     expect(programs.map(({ program }: { program: string }) => program)).toEqual([
@@ -252,7 +252,7 @@ describe('bench', { tags: 'slow' }, () => {
     }
   })
 
-  it('measures throughput under loss, or reports why it cannot', async () => {
+  it('measures throughput under loss, or reports why it cannot', { tags: 'soak' }, async () => {
     const small = ['--loss', '0,20', '--members', '2', '--seconds', '0.3', '--repetitions', '1']
     const { code, stdout } = await runTutti(['bench', 'w5', ...small, '--json'])
     const { loss } = JSON.parse(stdout)

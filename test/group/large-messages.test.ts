@@ -161,7 +161,7 @@ describe('a joiner that has waited for a large message for 30 s', { tags: 'slow'
     },
   )
 
-  it('gets in when an earlier member leaves, and the message still arrives', async () => {
+  it('gets in when an earlier member leaves, and the message still arrives', { tags: 'soak' }, async () => {
     const joinsMs = await visitedFor(35_000, world => world.at(world.nowMs + 40_000, () => world.groups.d.leave()))
     expect(joinsMs.filter(atMs => atMs > 40_000 && atMs < 42_000).length).toBeGreaterThan(3)
   })

@@ -2,7 +2,7 @@ import type { JoinOptions } from 'tutti'
 import { SeededRandom } from 'tutti/sim'
 import { describe, expect, test, vi } from 'vitest'
 import { CLIENT, ExportWorld, textOf } from '../setup/export-world.js'
-import { SOAK } from '../tier.js'
+import { casesInCi, SOAK } from '../tier.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 
 allowWarnings(...FAULT_WARNINGS, 'TUTTI_MESSAGES_REMOVED', 'TUTTI_NOT_REPLAYED')
@@ -154,7 +154,7 @@ describe('with logs, an export whose backlog has overflowed', () => {
     await expect.poll(() => world.run(100).then(() => world.stored)).toEqual(world.sent)
   })
 
-  test.each(SEEDS)('has no orphan and no gap after random faults, seed %i', SLOW, async seed => {
+  test.each(casesInCi(SEEDS, [0]))('has no orphan and no gap after random faults, seed %i', SLOW, async seed => {
     const random = new SeededRandom(seed)
     const world = await fallenBehind(seed, { confirm: seed % 2 ? 'all' : 'majority' })
     let doubtful = 1_000_000

@@ -103,7 +103,7 @@ describe('an application that reads its log more slowly than a feed runs', () =>
     expect(counts.read).toEqual(counts.read.map((_, i) => i + 1))
   })
 
-  test('is named as the reason why the log grows', async () => {
+  test('is named as the reason why the log grows', { tags: 'soak' }, async () => {
     await lagging({ checkpointBytes: 1 << 20 })
     await sim.run(15_000)
     expect(await warningsOf('TUTTI_LOG_LARGE')).toEqual([expect.stringContaining('the application')])

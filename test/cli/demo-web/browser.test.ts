@@ -116,7 +116,9 @@ describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
     },
   )
 
-  test('says that it is loading until the chapter arrives, and shows nothing of the previous run', async () => {
+  test('says that it is loading until the chapter arrives, and shows nothing of the previous run', {
+    tags: 'soak',
+  }, async () => {
     const page = await open('chapter=playground')
     expect(await page.isVisible('#loading')).toBe(false)
     const requested = new Promise<Route>(resolve => page.route('**/chapter', resolve))
@@ -192,7 +194,7 @@ describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
     expect(await page.locator('.panel .packet.aside').count()).toBeGreaterThan(0)
   })
 
-  test('two-phase commit’s long wait takes a good part of its diagram', async () => {
+  test('two-phase commit’s long wait takes a good part of its diagram', { tags: 'soak' }, async () => {
     const page = await open('chapter=commit', { reducedMotion: 'reduce' })
     const widthsOf = (selector: string) =>
       page
@@ -209,22 +211,25 @@ describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
     expect(last!.x + last!.width).toBeLessThan(PHONE.viewport.width)
   })
 
-  test.each(CHAPTERS)('a projector shows all facts and each time axis of the chapter $name', async ({ name }) => {
-    // The server already has the run of this seed, from the first test.
-    const page = await open(`chapter=${name}&seed=42`, { ...PROJECTOR, reducedMotion: 'reduce' })
-    const boxes = () =>
-      page.locator('.panel .diagram').evaluateAll(nodes => nodes.map(node => node.getBoundingClientRect().toJSON()))
-    const atEnd = await boxes()
-    expect(atEnd).not.toEqual([])
-    for (const position of ['0', '500', '900', '1000']) {
-      await page.locator('#position').fill(position)
-      expect(await flawsOf(page)).toEqual([])
-      expect(await boxes()).toEqual(atEnd)
-    }
-    // A browser window on that projector. The page redraws some frames after the change.
-    await page.setViewportSize({ width: 1_024, height: 650 })
-    await expect.poll(() => flawsOf(page)).toEqual([])
-  })
+  test.each(casesInCi(CHAPTERS, [1, 3]))(
+    'a projector shows all facts and each time axis of the chapter $name',
+    async ({ name }) => {
+      // The server already has the run of this seed, from the first test.
+      const page = await open(`chapter=${name}&seed=42`, { ...PROJECTOR, reducedMotion: 'reduce' })
+      const boxes = () =>
+        page.locator('.panel .diagram').evaluateAll(nodes => nodes.map(node => node.getBoundingClientRect().toJSON()))
+      const atEnd = await boxes()
+      expect(atEnd).not.toEqual([])
+      for (const position of ['0', '500', '900', '1000']) {
+        await page.locator('#position').fill(position)
+        expect(await flawsOf(page)).toEqual([])
+        expect(await boxes()).toEqual(atEnd)
+      }
+      // A browser window on that projector. The page redraws some frames after the change.
+      await page.setViewportSize({ width: 1_024, height: 650 })
+      await expect.poll(() => flawsOf(page)).toEqual([])
+    },
+  )
 
   test('a projector shows the facts and the time axis of the playground', async () => {
     const page = await open('chapter=playground', PROJECTOR)
@@ -300,7 +305,7 @@ describe.runIf(hasBrowser)('in a browser (Chromium)', () => {
     expect(actsOf(page).map(act => act.split(',')[0])).toEqual(['add', 'split', 'add', 'add'])
   })
 
-  test.each(['restart', 'commit'])('a phone follows the playback of %s', async chapter => {
+  test.each(casesInCi(['restart', 'commit'], [1]))('a phone follows the playback of %s', async chapter => {
     const page = await open(`chapter=${chapter}&seed=42`, { viewport: { width: 390, height: 664 } })
     const isInSight = (row: Locator) =>
       row.evaluate(node => {

@@ -94,7 +94,7 @@ describe.runIf(hasBrowser)('in browsers (Chromium)', () => {
       expect(await next.end('SIGINT')).toBe(0)
     })
 
-    test('clears only what it has shown, and brings its new name', async () => {
+    test('clears only what it has shown, and brings its new name', { tags: 'soak' }, async () => {
       const [ann, ben] = await twoDesks()
       await ann.sheet.draw('a')
       await ben.sheet.draw('b')
@@ -114,7 +114,7 @@ describe.runIf(hasBrowser)('in browsers (Chromium)', () => {
       await expect.poll(() => ben.sheet.page.locator('#people').innerText()).toBe('Änne')
     })
 
-    test('keeps its changes from another group on its port, also after a reload', async () => {
+    test('keeps its changes from another group on its port, also after a reload', { tags: 'soak' }, async () => {
       const { sheet, member, start } = await desk('ann')
       await member.end('SIGKILL')
       await sheet.draw('a')

@@ -61,7 +61,9 @@ describe.runIf(hasBrowser && whyNoNamespaces() === undefined)('on hosts with bro
     await allShow([ann, ben], 'fg')
   })
 
-  test('a stroke that a tab has undone stays undone, although its member restarts during a cut', async () => {
+  test('a stroke that a tab has undone stays undone, although its member restarts during a cut', {
+    tags: 'soak',
+  }, async () => {
     const [first, second] = await laptops(2)
     const [{ sheet: ann }, { sheet: ben, member }] = [await first.open('ann'), await second.open('ben')]
     await ben.draw('ab')

@@ -62,7 +62,7 @@ describe('a member behind a slow port', { tags: 'slow' }, () => {
     expect(await goodputAt(world, apps[1], 10_000)).toBeGreaterThan(0.4)
   })
 
-  test('catches up after an outage while the sender continues', async () => {
+  test('catches up after an outage while the sender continues', { tags: 'soak' }, async () => {
     allowWarnings('TUTTI_DEGRADED')
     const { world, apps } = await floodWith(5)
     const [, b, , d] = apps
@@ -96,7 +96,7 @@ describe('a faulty member that poses as a straggler', { tags: 'slow' }, () => {
     expect(await goodputAt(world, apps[1], 25_000)).toBeGreaterThan(0.8 / 16)
   })
 
-  test('and pretends to be far behind leaves it half of that', async () => {
+  test('and pretends to be far behind leaves it half of that', { tags: 'soak' }, async () => {
     allowWarnings('TUTTI_DEGRADED')
     const { world, apps } = await floodBesideLiar()
     const { liar, group } = apps[3]

@@ -58,11 +58,11 @@ describe('while processes wait for a processor', () => {
     },
   )
 
-  test('senders that run only for moments keep their pace', async () => {
+  test('senders that run only for moments keep their pace', { tags: 'soak' }, async () => {
     expect(await goodputOf('four/8M', STARVED)).toBeGreaterThan(0.55)
   })
 
-  test('senders with small windows do not take the stalls for a queue', async () => {
+  test('senders with small windows do not take the stalls for a queue', { tags: 'soak' }, async () => {
     expect(await goodputOf('four-q32-stalls/208K')).toBeGreaterThan(0.6)
   })
 })

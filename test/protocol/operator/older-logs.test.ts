@@ -193,8 +193,12 @@ describe('a busy client reports nothing after restarts, power cuts and exclusion
   const seeds = Array.from({ length: byTier(1, 1, 100) }, (_, i) => i + 1)
   for (const form of Object.keys(FORMS)) test.each(seeds)(`with ${form} (seed %i)`, seed => expectSilence(form, seed))
 
-  test.runIf(hasRelease(PREVIOUS_RELEASE)).each(seeds)('with witnesses of the last release (seed %i)', async seed => {
-    const { openGroup } = await loadRelease(buildRelease(PREVIOUS_RELEASE))
-    await expectSilence('three witnesses', seed, openGroup)
-  })
+  test.runIf(hasRelease(PREVIOUS_RELEASE)).each(seeds)(
+    'with witnesses of the last release (seed %i)',
+    { tags: 'soak' },
+    async seed => {
+      const { openGroup } = await loadRelease(buildRelease(PREVIOUS_RELEASE))
+      await expectSilence('three witnesses', seed, openGroup)
+    },
+  )
 })

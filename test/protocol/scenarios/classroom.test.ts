@@ -50,7 +50,7 @@ const p99Of = (delaysMs: number[][], count: number): number =>
   delaysMs.flat().sort((a, b) => a - b)[Math.floor(0.99 * count * delaysMs.length)] ?? Number.POSITIVE_INFINITY
 
 test('thirty idle members send few bytes of heartbeats, and few packets while their switch reboots', {
-  tags: 'slow',
+  tags: 'soak',
 }, async () => {
   const { sim, groups, sentOf } = await room(30)
   await sim.run(1_000)

@@ -141,7 +141,7 @@ describe('failures', { tags: 'slow' }, () => {
     await untilView(world, 'abcdefhijkl')
   })
 
-  test('a follower that receives no full-size packet is excluded', async () => {
+  test('a follower that receives no full-size packet is excluded', { tags: 'soak' }, async () => {
     const world = await largeGroup()
     listen(world)
     world.impair({ bytesMax: 1_300 }, { to: 'g' })

@@ -88,7 +88,7 @@ describe('the delay before an excluded member rejoins', () => {
     expect(await shop.absences(name, [500, 500, 500])).toEqual([0, 1, 2])
   })
 
-  test("keeps clients that stall often from holding up another one's writes", { tags: 'slow' }, async () => {
+  test("keeps clients that stall often from holding up another one's writes", { tags: 'soak' }, async () => {
     allowWarnings('TUTTI_EXCLUDED')
     const shop = await Shop.open(MAJORITY)
     const busy = ['w', 'x', 'y', 'z']

@@ -1,6 +1,5 @@
 import { TopicBus } from 'tutti/bus'
 import { describe, expect, test } from 'vitest'
-import { casesInCi } from '../../tier.js'
 import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 import { FeedWorld, range, read } from './feed-world.js'
 
@@ -37,7 +36,7 @@ describe('a returning server', () => {
     expect(await numbersAt(world, 'c', '15s')).toEqual(range(101, 500))
   })
 
-  test.each(casesInCi([300, 0], [1]))('gets them after 340 views and %i messages', { tags: 'slow' }, async count => {
+  test.each([300, 0])('gets them after 340 views and %i messages', { tags: 'soak' }, async count => {
     const visit = async world => {
       for (let i = 0; i < 170; i++) await world.client('pub').then(() => world.leave('pub'))
     }

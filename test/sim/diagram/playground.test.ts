@@ -95,7 +95,7 @@ test('more than eight members suppress NACKs', { tags: 'slow' }, async () => {
   expect(facts.suppressed).toBeGreaterThan(0)
 })
 
-test('the memory of a run with 16 members does not grow', { tags: 'slow' }, async () => {
+test('the memory of a run with 16 members does not grow', { tags: 'soak' }, async () => {
   setFlagsFromString('--expose-gc')
   const playground = await Playground.open(1, 16)
   let atMs = 0

@@ -82,7 +82,7 @@ test("the guide's orders outlive the application and all servers", { tags: 'slow
 
 test.runIf(hasBrowser)(
   'the chat scales from 1 to 4 to 0 to 2 while the servers restart',
-  { tags: 'slow', timeout: 180_000 },
+  { tags: 'soak', timeout: 180_000 },
   async () => {
     const { serve, startChat } = deployment()
     const servers = await Promise.all(['a', 'b', 'c'].map(serve))

@@ -60,7 +60,6 @@ export const addresses: Scenario[] = [
     name: 'a VPN with the default route does not hide the LAN',
     needs: ['/dev/net/tun'],
     seconds: 5,
-    inFull: true,
     async play(lab) {
       const { hosts } = lab.lan(2)
       // A tunnel from point to point, which carries no multicast.

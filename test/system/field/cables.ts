@@ -10,7 +10,6 @@ export const cables: Scenario[] = [
   {
     name: 'laptops get from their cables to Wi-Fi',
     seconds: 6,
-    inFull: true,
     async play(lab) {
       const { hosts } = lab.lan(3)
       addNetwork(lab, hosts)
@@ -23,7 +22,6 @@ export const cables: Scenario[] = [
   {
     name: 'a server with a second network says once that its link is down, and stays',
     seconds: 8,
-    inFull: true,
     async play(lab) {
       const lan = lab.lan(3)
       addNetwork(lab, lan.hosts)
@@ -62,7 +60,6 @@ export const cables: Scenario[] = [
   {
     name: 'the members of one laptop stay together offline and on another network',
     seconds: 7,
-    inFull: true,
     async play(lab) {
       const lan = lab.lan(2)
       const [laptop, other] = lan.hosts

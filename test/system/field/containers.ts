@@ -19,7 +19,6 @@ export const containers: Scenario[] = [
   {
     name: 'containers on the network of their host get different default names',
     seconds: 3,
-    inFull: true,
     async play(lab) {
       const [host] = lab.lan(1).hosts
       await lab.inOneView([1, 2].map(i => lab.unnamed(host, `container ${i}`, OWN_PROCESSES)))

@@ -50,7 +50,6 @@ export const links: Scenario[] = [
   {
     name: 'groups that begin behind closed switch ports merge',
     seconds: 12,
-    inFull: true,
     async play(lab) {
       const lan = lab.lan(3)
       // Spanning tree opens a port only after twice the delay.

@@ -173,7 +173,6 @@ export const mtus: Scenario[] = [
     name: 'a forged ICMP report of a small MTU does not end trains',
     needs: ['python3'],
     seconds: 3,
-    inFull: true,
     async play(lab) {
       const { hosts } = lab.lan(2)
       const [x, y] = [lab.member(hosts[0], 'x'), lab.member(hosts[1], 'y')]

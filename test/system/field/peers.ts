@@ -21,7 +21,6 @@ export const peers: Scenario[] = [
     // A reload starts the new processes while the old ones still have the listed ports.
     name: 'a new host finds members that are not on the listed port',
     seconds: 4,
-    inFull: true,
     async play(lab) {
       const [a, b] = lab.lan(2).hosts
       const old = lab.member(a, 'old', ['--peers', '10.77.0.1'])
@@ -35,7 +34,6 @@ export const peers: Scenario[] = [
   {
     name: 'tutti top reaches all peers on a private network beside that of the default route',
     seconds: 6,
-    inFull: true,
     async play(lab) {
       const { hosts } = lab.lan(2, { hasGateway: false })
       hosts[0].sh(
@@ -115,7 +113,6 @@ export const peers: Scenario[] = [
   {
     name: 'incomplete lists: a joiner lists only the junior member',
     seconds: 4,
-    inFull: true,
     async play(lab) {
       const members: Member[] = []
       for (const [i, host] of lab.lan(3).hosts.entries()) {
@@ -127,7 +124,6 @@ export const peers: Scenario[] = [
   {
     name: 'incomplete lists: members with logs restart without their seed',
     seconds: 6,
-    inFull: true,
     async play(lab) {
       const { hosts } = lab.lan(3)
       const start = (i: number) =>
@@ -149,7 +145,6 @@ export const peers: Scenario[] = [
   {
     name: 'containers that restart in turn may get new addresses',
     seconds: 8,
-    inFull: true,
     async play(lab) {
       const lan = lab.lan(3)
       const numbers = [1, 2, 3]

@@ -46,7 +46,6 @@ export const relays: Scenario[] = [
     name: "containers at 172.17.0.2 on the servers' hosts outlive the coordinator",
     needs: NEEDS,
     seconds: 12,
-    inFull: true,
     async play(lab) {
       const lan = lab.lan(3)
       const group = new ServedGroup(lab, lan)

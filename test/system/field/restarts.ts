@@ -5,7 +5,6 @@ export const restarts: Scenario[] = [
   {
     name: 'six restarts in a row leave the group of three alive',
     seconds: 15,
-    inFull: true,
     async play(lab) {
       const [host] = lab.lan(1).hosts
       const members = new Map(['a', 'b', 'c'].map(name => [name, lab.member(host, name)]))

@@ -63,7 +63,6 @@ export const slowHosts: Scenario[] = [
   {
     name: 'failureTimeoutMs: 2000 tolerates an event loop that is blocked for 800 ms',
     seconds: 8,
-    inFull: true,
     async play(lab) {
       const join = { failureTimeoutMs: 2_000 }
       const members = lab

@@ -43,7 +43,7 @@ describe('tutti bench links --real', () => {
 
   it.runIf(whyNoShapedLinks() === undefined)(
     'measures tutti, TCP and a competing flow (root)',
-    { tags: 'slow' },
+    { tags: 'soak' },
     async () => {
       const { code, stdout, stderr } = await runTutti([
         'bench',

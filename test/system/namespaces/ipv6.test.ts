@@ -187,7 +187,9 @@ describe.runIf(isPossible)('a member that has chosen IPv4 (root)', () => {
     await expect.poll(start(second, member({ ...options, address })).output).toMatch('view of 2')
   })
 
-  test('warns once its host gets an IPv6 address, and with that advice meets the others', async () => {
+  test('warns once its host gets an IPv6 address, and with that advice meets the others', {
+    tags: 'soak',
+  }, async () => {
     const { first, second } = await twoHosts()
     const other = start(first, member())
     second.sh('ip link set eth0 down')

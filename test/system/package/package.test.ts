@@ -250,7 +250,7 @@ describe.runIf(isRoot)('the installed package (root)', () => {
     expect(run('node', ['--experimental-require-module', 'example.cjs'])).toContain('function')
   })
 
-  test('works without koffi', () => {
+  test('works without koffi', { tags: 'soak' }, () => {
     for (const name of ['koffi', '@koromix'])
       rmSync(join(folder, 'node_modules', name), { recursive: true, force: true })
     expect(runOnHost('npx', ['--no', '--', 'tutti', 'demo', '--seconds', '3'])).toMatch(/equal/i)

@@ -57,7 +57,7 @@ test('tutti key writes a private file, and never overwrites a key', async () => 
 describe('real processes', () => {
   const cases = [4, 7].flatMap(size => ['silent', 'killed', 'equivocating'].map(fault => [size, fault] as const))
 
-  test.each(cases.filter(([size, fault]) => SOAK || size === 4 || fault === 'equivocating'))(
+  test.each(cases.filter(([size]) => SOAK || size === 4))(
     '%i members with 5 percent loss deliver one sequence while the primary is %s',
     async (size, fault) => {
       const names = [...'abcdefg'.slice(0, size)]
