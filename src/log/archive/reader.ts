@@ -1,4 +1,3 @@
-import type { AgreedView } from '../../base/agreed-view.js'
 import type {
   Cause,
   Excerpt,
@@ -10,6 +9,7 @@ import type {
   Position,
 } from '../../base/archive.js'
 import { NOTHING } from '../../base/async.js'
+import type { AgreedView } from '../../wire/view-codec.js'
 import { isDamage, isUnreadable } from '../disk.js'
 import { ReusedMemory } from '../reused-memory.js'
 import type { Segment } from '../scan.js'

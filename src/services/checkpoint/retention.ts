@@ -1,13 +1,19 @@
-import type { Retention, Shortening } from '../../base/archive.js'
+import type { IsReadable, Retention, Shortening } from '../../base/archive.js'
 import { messageOf } from '../../base/errors.js'
 import type { ClockPort } from '../../base/ports.js'
 import { sizeText } from '../../base/prose.js'
 import { warn } from '../../runtime/logger.js'
 import type { CheckedOptions } from '../../runtime/options.js'
-import type { Feed } from '../feed/service.js'
 
 /** The default of `log.keepMs`. */
 const KEEP_MS = 86_400_000
+
+/** The service that reads and extends the history. */
+interface HistoryUser {
+  /** Whether a subscription has read from this log. */
+  readonly isUsed: boolean
+  readonly backfill: { readonly isReadable: IsReadable; onShortened(): void }
+}
 
 /**
  * The retention that the options ask for. It warns once of each cause that shortens the history.
@@ -16,7 +22,7 @@ const KEEP_MS = 86_400_000
 export function retentionOf(
   options: CheckedOptions,
   clock: Pick<ClockPort, 'timeOfDay'>,
-  feed: () => Pick<Feed, 'isUsed' | 'backfill'> | undefined,
+  feed: () => HistoryUser | undefined,
 ): Retention {
   const { keepMs, keepBytes } = options.log ?? {}
   const reported = new Set<Shortening['cause']>()

@@ -1,4 +1,4 @@
-import type { LogArchive } from '../../base/archive.js'
+import type { IsReadable, LogArchive } from '../../base/archive.js'
 import { encodeExcerpt } from '../../log/archive/excerpt.js'
 import { isDamage } from '../../log/disk.js'
 import { ReusedMemory } from '../../log/reused-memory.js'
@@ -10,13 +10,18 @@ import { BACKFILL, hasFeature } from '../../wire/features.js'
 import { splitPart } from '../chunks.js'
 import { MESSAGE, pack, withWriter } from '../msgpack/index.js'
 import { type TransferFormat, TransferSender } from '../transfer-sender.js'
-import type { Backfill } from './backfill.js'
 import { type FeedAnswer, type FeedReply, type FeedRequest, LATER } from './messages.js'
 import { PageWriter } from './page.js'
 import { answerFrom, lastShared, locate } from './page-reader.js'
 
 /** A server notes the time this long after a message, which is thus how exact a start at a time is. */
 const TIME_MARK_MS = 1_000
+
+/** What the `Backfill` knows about this member's history. */
+interface OwnHistory {
+  readonly isReadable: IsReadable
+  lacking(index: number): FeedAnswer
+}
 
 /** Answers requests from this member's log, and notes in it when its messages came. */
 export class FeedServer {
@@ -31,13 +36,9 @@ export class FeedServer {
   #markedIndex = 0
   readonly #memory = new ReusedMemory()
 
-  readonly #backfill: () => Pick<Backfill, 'lacking' | 'isReadable'>
+  readonly #backfill: () => OwnHistory
 
-  constructor(
-    channel: ServiceChannel,
-    context: MemberContext,
-    backfill: () => Pick<Backfill, 'lacking' | 'isReadable'>,
-  ) {
+  constructor(channel: ServiceChannel, context: MemberContext, backfill: () => OwnHistory) {
     this.#channel = channel
     this.#context = context
     this.#backfill = backfill
