@@ -30,6 +30,8 @@ export class Scavenger {
   #youngBytes = 0
   /** The heap's buffers before the last request. Infinite if V8 has collected by itself since. */
   #externalBytes = Number.POSITIVE_INFINITY
+  /** The buffers had grown in spite of the request before the last one. */
+  #hasGrown = false
   #pauseBytes = PAUSE_BYTES_MIN
 
   constructor(heap: Heap) {
@@ -49,10 +51,14 @@ export class Scavenger {
     if (youngBytes < this.#youngBytes) this.#forget()
     this.#youngBytes = youngBytes
     if (this.#piledBytes < PILE_BYTES) return
-    // V8 frees buffers in another thread, so only the next pile shows what a collection has freed.
+    // V8 frees buffers in another thread, so only the next pile shows what a collection has freed. On busy cores, that
+    // thread may be later still. The next collection waits for it, so only growth twice in a row proves anything.
     const externalBytes = this.#heap.externalBytes()
-    if (externalBytes - this.#externalBytes > this.#piledBytes / 2) return this.#pause()
-    if (Number.isFinite(this.#externalBytes)) this.#pauseBytes = Math.max(this.#pauseBytes / 2, PAUSE_BYTES_MIN)
+    const hasGrown = externalBytes - this.#externalBytes > this.#piledBytes / 2
+    if (hasGrown && this.#hasGrown) return this.#pause()
+    if (!hasGrown && Number.isFinite(this.#externalBytes))
+      this.#pauseBytes = Math.max(this.#pauseBytes / 2, PAUSE_BYTES_MIN)
+    this.#hasGrown = hasGrown
     this.#heap.scavenge()
     this.#externalBytes = externalBytes
     this.#piledBytes = this.#youngBytes = 0
