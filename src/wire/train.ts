@@ -4,6 +4,7 @@ import {
   BODY_CHECKED,
   flagsOf,
   headerChecksumOf,
+  kindOf,
   lengthOf,
   rankOf,
   seqOf,
@@ -14,13 +15,15 @@ import { TRAIN_PACKETS_MAX } from './limits.js'
 import { plus } from './seqno.js'
 
 /**
- * Data packets of one sender that arrived side by side and follow each other in its stream. `validateHeader` has
- * accepted them. Work that is the same for all of them is done once for the train.
+ * Data packets or tells of one sender that arrived side by side and follow each other in its stream. `validateHeader`
+ * has accepted them. Work that is the same for all of them is done once for the train.
  */
 export class Train {
   /** The slab that contains the packets. */
   slab = NOT_REUSED
-  /** The view's tag, as a signed integer. */
+  /** DATA or TELL. */
+  kind = 0
+  /** The tag of the view or of the direct stream, as a signed integer. */
   tag = 0
   rank = 0
   /** Number of the first packet. */
@@ -45,11 +48,13 @@ export class Train {
   add(at: number): boolean {
     const { count } = this
     const { bytes } = this.slab
+    const kind = kindOf(bytes, at)
     const seq = seqOf(bytes, at)
     const rank = rankOf(bytes, at)
     const tag = signedViewTagOf(bytes, at)
     const length = lengthOf(bytes, at)
     if (count === 0) {
+      this.kind = kind
       this.first = seq
       this.rank = rank
       this.tag = tag
@@ -57,7 +62,7 @@ export class Train {
       this.flags = 0
     } else {
       if (seq !== plus(this.first, count) || rank !== this.rank || tag !== this.tag) return false
-      if (count === TRAIN_PACKETS_MAX) return false
+      if (kind !== this.kind || count === TRAIN_PACKETS_MAX) return false
       if (length > this.longest) this.longest = length
     }
     this.stable = stableOf(bytes, at)

@@ -15,7 +15,7 @@ export interface EngineConfig extends Pick<MembershipOptions, Passed>, Partial<P
   readonly name: string
   readonly endpoint: Endpoint
   readonly packetBytes: number
-  /** What the network adds to each packet. Default: 0. */
+  /** What the seal adds to each packet. Default: 0. */
   readonly overheadBytes?: number
   readonly receiveBufferBytes: number
   /** The port has no FFI. Default: false. */

@@ -12,7 +12,7 @@ import {
   lengthOf,
   OK,
   OTHER_VERSION,
-  PARITY,
+  TELL,
   validateHeader,
   versionOf,
 } from '../../wire/header.js'
@@ -30,7 +30,7 @@ export interface PacketParserOptions {
   /** Whether this incarnation continues. One packet of a datagram may end it. */
   isOpen(): boolean
   /**
-   * A packet that begins a train, or that is not data, arrived from `from`. Returns false if its sender must not send
+   * A packet that begins a train, or that belongs to no stream, arrived from `from`. Returns false if its sender must not send
    * such packets.
    */
   onPacket(bytes: Uint8Array, at: number, from: Endpoint): boolean
@@ -38,7 +38,8 @@ export interface PacketParserOptions {
   onData(train: Train): void
   onControl(bytes: Uint8Array, at: number, from: Endpoint): void
   onParity(bytes: Uint8Array, at: number, from: Endpoint): void
-  onTell(slab: Slab, at: number, from: Endpoint): void
+  /** Like `onData`, for a direct stream. */
+  onTell(train: Train, from: Endpoint): void
   /** A packet of another group, or of another program. */
   onForeign(bytes: Uint8Array, at: number, end: number, from: Endpoint): void
   /** A process of this group's name sent a packet of another protocol version. */
@@ -46,7 +47,7 @@ export interface PacketParserOptions {
 }
 
 /**
- * Checks the packets of each datagram, and passes them on by kind; consecutive data packets of one stream as one train.
+ * Checks the packets of each datagram, and passes them on by kind; consecutive packets of one stream as one train.
  * Malformed packets are counted and dropped.
  */
 export class PacketParser {
@@ -81,32 +82,35 @@ export class PacketParser {
       }
       counters.packetsIn++
       const kind = kindOf(bytes, at)
-      if (kind !== DATA || train.count === 0 || !train.add(at)) {
-        this.#flush()
+      const isOfStream = kind === DATA || kind === TELL
+      if (!isOfStream || train.count === 0 || !train.add(at)) {
+        this.#flush(from)
         if (!this.#options.isOpen()) return
         // Not only for the first packet: an outsider may put a packet of another kind or view before forged data.
         if (!this.#options.onPacket(bytes, at, from)) return countDrop(counters, 'source')
         hostDelay.packet = packet
-        if (kind === DATA) train.add(at)
+        if (isOfStream) train.add(at)
         else if (kind === CONTROL) this.#options.onControl(bytes, at, from)
-        else if (kind === PARITY) this.#options.onParity(bytes, at, from)
-        else this.#options.onTell(slab, at, from)
+        else this.#options.onParity(bytes, at, from)
       } else if (flagsOf(bytes, at) & ARRIVAL_REQUEST) hostDelay.packet = packet
       at += lengthOf(bytes, at)
-      if (kind !== DATA || at === end) continue
+      if (!isOfStream || at === end) continue
       const { count } = train
       at = train.extend(at, end)
       packet += train.count - count
       counters.packetsIn += train.count - count
     }
-    this.#flush()
+    this.#flush(from)
   }
 
-  /** Passes on the data packets that have been collected. */
-  #flush(): void {
+  /** Passes on the packets that have been collected. */
+  #flush(from: Endpoint): void {
     const train = this.#train
     if (train.count === 0) return
-    if (this.#options.isOpen()) this.#options.onData(train)
+    if (this.#options.isOpen()) {
+      if (train.kind === DATA) this.#options.onData(train)
+      else this.#options.onTell(train, from)
+    }
     train.begin(train.slab)
   }
 }

@@ -86,7 +86,7 @@ export class Router {
       onData: train => this.#onData(train),
       onControl: (bytes, at, from) => this.#onControl(bytes, at, from),
       onParity: (bytes, at, from) => this.#onParity(bytes, at, from),
-      onTell: (slab, at, from) => this.#onTell(slab, at, from),
+      onTell: (train, from) => this.#onTell(train, from),
       onForeign: (bytes, at, end, from) => to.sender.answerForeign(bytes, at, end, incarnation, from),
       onOtherVersion: (version, from) => {
         this.needsFullTurn = true
@@ -130,11 +130,11 @@ export class Router {
     else current.onParity(bytes, at, this.#nowMs)
   }
 
-  #onTell(slab: Slab, at: number, from: Endpoint): void {
+  #onTell(train: Train, from: Endpoint): void {
     this.needsFullTurn = true
-    const stream = this.#to.direct.of(viewTagOf(slab.bytes, at), from)
-    if (stream === undefined) countDrop(this.#options.counters, 'view')
-    else stream.onData(slab, at, this.#nowMs)
+    const stream = this.#to.direct.of(train.tag >>> 0, from)
+    if (stream === undefined) countDrop(this.#options.counters, 'view', train.count)
+    else stream.onData(train, this.#nowMs)
   }
 
   #onControl(bytes: Uint8Array, at: number, from: Endpoint): void {

@@ -72,7 +72,7 @@ export class ReceiveStream {
     if (train.flags & POLL) this.isPolled = true
     const hasSlowed = this.role === 'polled' && this.#rate.add(count, nowMs)
     const answers = (train.flags & (this.role === 'equal' || this.mayLimit ? ARRIVAL_REQUEST : POLL)) !== 0
-    if (answers) this.onReportRequest(plus(first, count - 1), nowMs)
+    if (answers) this.#onReportRequest(plus(first, count - 1), nowMs)
     const appended = window.append(train)
     if (appended > 0) this.#seen = window.last
     if (first <= 0 && first + appended > 0) this.#options.counters.sequenceWraps++
@@ -87,19 +87,13 @@ export class ReceiveStream {
   }
 
   /** Packet `seq` is about to be added, and requests a report. A resent packet says nothing about the path's delay. */
-  onReportRequest(seq: number, nowMs: number): void {
+  #onReportRequest(seq: number, nowMs: number): void {
     if (distance(seq, this.#seen) > 0) this.#requestedAtMs = this.#options.hostDelay.arrivedAtMs(nowMs)
   }
 
   /** How long the last request has waited for its report, or Infinity if none is pending. */
   waitedMs(nowMs: number): number {
     return nowMs - this.#requestedAtMs
-  }
-
-  /** Adds one packet, which lies at `offset` in `slab`. */
-  receivePacket(seq: number, slab: Slab, offset: number, nowMs: number): void {
-    this.#insert(seq, slab, offset, nowMs)
-    this.#requestGaps()
   }
 
   onReportWanted(): void {

@@ -14,6 +14,7 @@ import {
 } from '../../../src/wire/header.js'
 import { TRAIN_PACKETS_MAX } from '../../../src/wire/limits.js'
 import { plus } from '../../../src/wire/seqno.js'
+import type { Train } from '../../../src/wire/train.js'
 
 const GROUP_TAG = 0xf1c7c99a
 const PACKET_BYTES = 64
@@ -65,8 +66,21 @@ function handedOn(
   const got: { kind: number; at: number }[] = []
   const trains: number[] = []
   const heard: number[] = []
-  /** Offsets of the packets that are not data, and of the first packet of each train. */
+  /** Offsets of the packets that belong to no stream, and of the first packet of each train. */
   const checked: number[] = []
+  const onTrain = (kind: number, train: Train) => {
+    expect(train.slab).toBe(slab)
+    trains.push(train.count)
+    checked.push(train.offsets[0])
+    const offsets = [...train.offsets.subarray(0, train.count)]
+    const all = offsets.map(at => sent.find(each => each.at === at)!)
+    for (const [i, { seq, rank, tag }] of all.entries()) {
+      expect([seq, rank, tag]).toEqual([plus(train.first, i), train.rank, train.tag >>> 0])
+    }
+    expect(train.stable).toBe(all[all.length - 1].stable)
+    expect(train.longest).toBe(PACKET_BYTES)
+    got.push(...offsets.map(at => ({ kind, at })))
+  }
   const options: PacketParserOptions = {
     groupTag: GROUP_TAG,
     packetBytes: () => PACKET_BYTES,
@@ -79,22 +93,10 @@ function handedOn(
       heard.push(at)
       return true
     },
-    onData: train => {
-      expect(train.slab).toBe(slab)
-      trains.push(train.count)
-      checked.push(train.offsets[0])
-      const offsets = [...train.offsets.subarray(0, train.count)]
-      const all = offsets.map(at => sent.find(each => each.at === at)!)
-      for (const [i, { seq, rank, tag }] of all.entries()) {
-        expect([seq, rank, tag]).toEqual([plus(train.first, i), train.rank, train.tag >>> 0])
-      }
-      expect(train.stable).toBe(all[all.length - 1].stable)
-      expect(train.longest).toBe(PACKET_BYTES)
-      got.push(...offsets.map(at => ({ kind: DATA, at })))
-    },
+    onData: train => onTrain(DATA, train),
+    onTell: train => onTrain(TELL, train),
     onControl: (_bytes, at) => checked.push(at) && got.push({ kind: CONTROL, at }),
     hostDelay: { packet: 0 },
-    onTell: (_slab, at) => checked.push(at) && got.push({ kind: TELL, at }),
   }
   new PacketParser(options).take(datagram, slab, FROM)
   return { got, trains, heard, checked, counters, sent }
@@ -133,11 +135,17 @@ test('consecutive packets of one stream form one train, also across the wrap of 
   expect(handedOn(data(40), 0, -20).trains).toEqual([40])
 })
 
+test('the packets of a direct stream form a train too', () => {
+  const tells = data(40).map(each => ({ ...each, kind: TELL }))
+  expect(handedOn(tells, 0, -20).trains).toEqual([40])
+})
+
 test.each([
   ['a gap', { skip: 1 }, [2, 1]],
   ['another sender', { rank: 4 }, [1, 1, 1]],
   ['another view', { tag: 8 }, [1, 1, 1]],
   ['a broken packet', { isBroken: true }, [1, 1]],
+  ['a tell', { kind: TELL }, [1, 1, 1]],
   ['a control message', { kind: CONTROL }, [1, 1]],
 ])('%s ends a train', (_name, change, trains) => {
   const [first, second, third] = data(3)

@@ -9,9 +9,24 @@ import { streamTag } from '../../../src/protocol/view/direct-stream.js'
 import { environmentOf } from '../../../src/protocol/view/environment.js'
 import { ParkedBytes } from '../../../src/protocol/view/parked-bytes.js'
 import { publish } from '../../../src/protocol/view/published.js'
+import { BODY_CHECKED, flagsOf, kindOf, TELL } from '../../../src/wire/header.js'
+import { SEAL_BYTES } from '../../../src/wire/sealed.js'
 import { STATUS_MS } from '../../../src/wire/timing.js'
 import { packet } from '../../wire/reference.js'
 import { Harness } from './harness.js'
+
+test.each([
+  ['with a seal', { overheadBytes: SEAL_BYTES }, 0],
+  ['without a seal', {}, BODY_CHECKED],
+  ['with a seal and `payloadChecksum`', { overheadBytes: SEAL_BYTES, checkBodies: true }, BODY_CHECKED],
+])('the checksum of a tell covers its body only where that adds something: %s', (_name, config, flag) => {
+  const net = new Harness({ config })
+  const [a, b] = net.group('a', 'b')
+  a.send('psst', b)
+  net.until(() => b.log.length > 0)
+  const tells = net.sent.filter(({ bytes }) => kindOf(bytes, 0) === TELL)
+  expect(tells.map(({ bytes }) => flagsOf(bytes, 0) & BODY_CHECKED)).toEqual([flag])
+})
 
 test('a message to one member reaches no other', () => {
   const net = new Harness()
