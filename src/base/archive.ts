@@ -47,6 +47,12 @@ export interface Passage {
   readonly entries: readonly ArchiveEntry[]
 }
 
+/** Tells which channels and topics a passage may have (log/archive/topic-filter.ts). */
+export type TopicFilter = Uint8Array
+
+/** Whether a reader needs the entries of a passage. A passage without `topics` may have any message. */
+export type IsNeeded = (passage: { readonly last: number; readonly topics?: TopicFilter | undefined }) => boolean
+
 /** A passage in memory of its own, and in the form in which it is stored and sent. */
 export interface Excerpt extends Omit<Passage, 'entries'> {
   readonly records: readonly { readonly type: number; readonly body: Uint8Array }[]
@@ -116,8 +122,9 @@ export interface LogArchive {
    * Begins with the passage that has the message after that index, or with the oldest one. Passages may be missing
    * at the beginning and in the middle, if they have expired. The bodies of a passage are valid until the next one
    * is requested.
+   * @param isNeeded  may be called one passage ahead. A passage that is not needed is not read, and has no entries
    */
-  read(index: number): AsyncIterable<Passage>
+  read(index: number, isNeeded?: IsNeeded): AsyncIterable<Passage>
   /** The last messages up to that position, at least one. They may come from a part that lies before a gap. */
   before(position: Position, isReadable: IsReadable): Promise<Excerpt | undefined>
   /**

@@ -1,6 +1,7 @@
 import { type Group, type StateInfo, TuttiError, unpack } from 'tutti'
 import { checkPattern, matcherOf } from '../recipes/bus/patterns.js'
-import { type RetainedValue, TOPICS_MACHINE, TOPICS_PREFIX } from '../services/machines/topics.js'
+import { type RetainedValue, TOPICS_MACHINE } from '../services/machines/topics.js'
+import { TOPICS_PREFIX } from '../wire/topics.js'
 import { toJson, valueText } from './values.js'
 
 export interface RetainedFlags {

@@ -213,6 +213,9 @@ test.each(Array.from({ length: byTier(8, 60) }, (_, seed) => seed))(
 
     const { archive, host, messages } = model
     expect(await model.read(0)).toEqual(model.expected(0))
+    const bounds = async isNeeded =>
+      (await host.until(Array.fromAsync(archive.read(0, isNeeded)))).map(({ after, last }) => [after, last])
+    expect(await bounds(() => random.chance(0.5))).toEqual(await bounds(undefined))
     for (let probe = 0; probe < 10; probe++) {
       const index = 1 + random.below(messages.length)
       const { tag, ms } = messages[index - 1]

@@ -7,8 +7,6 @@ import type { Keeper } from './keeper.js'
 import { keptName, keptPath, readKeptIndex } from './kept-file.js'
 import type { SpanIndex } from './span-index.js'
 
-const EMPTY = new Uint8Array()
-
 export const scanIndexOf = (disk: Disk, index: SpanIndex): ScanIndex => ({
   async begin(first, salt) {
     if (first === 1) return
@@ -24,14 +22,13 @@ export const scanIndexOf = (disk: Disk, index: SpanIndex): ScanIndex => ({
   },
   add(segment, offset, { records, bytes }) {
     const place = { segment, offset, bytes }
-    for (const record of records) index.add(place, record)
+    for (const { number, type, body } of records) index.add(place, number, { type, body: [body] })
   },
 })
 
 export const writerArchiveOf = (index: SpanIndex, { fit }: Keeper): WriterArchive => ({
   fit,
   onBlock(place, first, entries) {
-    for (const [i, { type, body }] of entries.entries())
-      index.add(place, { number: first + i, type, body: body[0] ?? EMPTY })
+    for (const [i, entry] of entries.entries()) index.add(place, first + i, entry)
   },
 })

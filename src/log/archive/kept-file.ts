@@ -23,9 +23,12 @@ import type { LogIdentity } from '../segment-files.js'
 import { timeIn } from '../time-record.js'
 import { positionIn, type ReadState, type Span } from './span.js'
 import { withMark } from './times.js'
+import { addMessages, emptyFilter, filterIn } from './topic-filter.js'
 
 export const KEPT_FOLDER = 'kept'
 const LENGTH_BYTES = 4
+/** A smaller span is stored without its filter, which would take more room than it saves in reading. */
+const FILTERED_BYTES_MIN = 16_384
 
 /** A file follows another one if it begins at the position at which that one ends. */
 export interface KeptFile extends DiskEntry {
@@ -92,10 +95,12 @@ export async function writeKept(
     const time = records.find(({ type }) => type === RECORD_TYPES.time)
     const start = { index: after, view: viewRecord(view).body[0], times }
     const place = { offset, bytes, first, end: first + records.length }
+    const topics = emptyFilter()
+    for (const { type, body } of entries) if (type === RECORD_TYPES.messages) addMessages(topics, body)
     pieces.push(Buffer.concat(block))
     offset += bytes
     first = place.end
-    return { ...place, after, last, start, firstMs: time === undefined ? 0 : timeIn(time.body).ms }
+    return { ...place, after, last, start, topics, firstMs: time === undefined ? 0 : timeIn(time.body).ms }
   })
   const index = { spans, end: end ?? stateAfter(spans.at(-1)!.start, excerpts.at(-1)!) }
   try {
@@ -144,8 +149,12 @@ function encodeIndex({ spans, end }: KeptIndex): Uint8Array {
     ms: time?.ms,
     timeIndex: time?.index,
   })
-  const index = { spans: spans.map(span => ({ ...span, start: stateOf(span.start) })), views, end: stateOf(end) }
-  return tutti.KeptIndex.encode(index).finish()
+  const stored = spans.map(({ start, topics, ...span }) => ({
+    ...span,
+    start: stateOf(start),
+    topics: span.bytes < FILTERED_BYTES_MIN ? null : (topics ?? null),
+  }))
+  return tutti.KeptIndex.encode({ spans: stored, views, end: stateOf(end) }).finish()
 }
 
 /** @throws TuttiError  ERR_TUTTI_LOG_CORRUPT */
@@ -163,9 +172,10 @@ export async function readKeptIndex(disk: Disk, entry: DiskEntry): Promise<[Kept
     return { index, view: views[view], times: ms > 0 ? [{ ms, index: timeIndex }, ...later] : [] }
   }
   const index = {
-    spans: (spans as tutti.KeptSpan[]).map(({ offset, bytes, first, end, after, last, firstMs, start }) => ({
+    spans: (spans as tutti.KeptSpan[]).map(({ offset, bytes, first, end, after, last, firstMs, start, topics }) => ({
       ...{ offset, bytes, first, end, after, last, firstMs },
       start: stateOf(start),
+      topics: filterIn(topics),
     })),
     end: stateOf(end),
   }

@@ -2,6 +2,7 @@ import type {
   Cause,
   Excerpt,
   Extent,
+  IsNeeded,
   IsReadable,
   KeepLimits,
   LogArchive,
@@ -36,10 +37,13 @@ interface Blocks {
   readonly found: Found
   /** As it was when the read began. */
   readonly span: Span
-  readonly memory: Buffer
+  readonly memory?: Buffer
   readonly bytes?: Uint8Array
   readonly failure?: unknown
 }
+
+/** The span may grow, and the next read must continue where the filter was asked. */
+const unread = (found: Found): Blocks => ({ found, span: { ...found.span, bytes: 0 }, bytes: new Uint8Array() })
 
 /** Reads the history in the kept files and the segments. A search reads the index of only a few files. */
 export class ArchiveReader implements LogArchive {
@@ -112,11 +116,11 @@ export class ArchiveReader implements LogArchive {
     return this.#keeper.files.reduce((sum, { to, bytes }) => (to.index > index ? sum + bytes : sum), 0)
   }
 
-  async *read(index: number): AsyncGenerator<Passage> {
+  async *read(index: number, isNeeded: IsNeeded = () => true): AsyncGenerator<Passage> {
     let before: Span | undefined
     const read = async (span: Span | undefined): Promise<Blocks | undefined> => {
       const found = await (span === undefined ? this.#findFirst(index) : this.#findNext(span))
-      return found && this.#readBlocks(found)
+      return found && (isNeeded(found.span) ? this.#readBlocks(found) : unread(found))
     }
     let ahead: Promise<Blocks | undefined> | undefined
     for (let count = 0; ; count++) {
@@ -133,7 +137,7 @@ export class ArchiveReader implements LogArchive {
           yield passage
         }
       } finally {
-        this.#memory.give(blocks.memory)
+        if (blocks.memory !== undefined) this.#memory.give(blocks.memory)
       }
     }
   }
@@ -260,7 +264,7 @@ export class ArchiveReader implements LogArchive {
     }
   }
 
-  async #readBlocks(found: Found): Promise<Blocks> {
+  async #readBlocks(found: Found): Promise<Blocks & { readonly memory: Buffer }> {
     const log = this.#log
     // The last span grows during the read.
     const span = { ...found.span }

@@ -1,6 +1,6 @@
-import type { Position } from '../../base/archive.js'
+import type { Position, TopicFilter } from '../../base/archive.js'
 import { attempt } from '../../base/errors.js'
-import type { LogRecord } from '../../base/ports.js'
+import type { LogEntry } from '../../base/ports.js'
 import { tutti } from '../../wire/generated/control.js'
 import { decodeView } from '../../wire/view-codec.js'
 import { MESSAGES_HEAD_BYTES, messagesHead } from '../messages-record.js'
@@ -9,13 +9,16 @@ import type { Segment } from '../scan.js'
 import { TIME_BYTES, timeIn } from '../time-record.js'
 import { positionIn, type ReadState, type Span, viewIn } from './span.js'
 import { type Times, upTo, withMark } from './times.js'
+import { addMessages, emptyFilter } from './topic-filter.js'
 
 const SPAN_BYTES = 1 << 20
 /** Stands for the view of the messages with which a trimmed log begins, until the scan has ended. */
 const FIRST_VIEW = new Uint8Array()
+const EMPTY = new Uint8Array()
 
 export interface SegmentSpan extends Span {
   readonly segment: Segment
+  readonly topics: TopicFilter
 }
 
 /** Where a block lies. */
@@ -69,14 +72,12 @@ export class SpanIndex {
     this.#open = undefined
   }
 
-  /**
-   * The port accepts any bytes as a record, so this does too.
-   * @param body  its beginning is enough for a record of messages
-   */
-  add(place: BlockPlace, { number, type, body }: LogRecord): void {
+  /** The port accepts any bytes as a record, so this does too. Only a record of messages has several pieces. */
+  add(place: BlockPlace, number: number, { type, body: pieces }: LogEntry): void {
+    const body = pieces[0] ?? EMPTY
     if (type === RECORD_TYPES.view) return this.#onView(place, number, Uint8Array.from(body))
     if (type === RECORD_TYPES.messages && body.length >= MESSAGES_HEAD_BYTES)
-      return this.#onMessages(place, number, body)
+      return this.#onMessages(place, number, pieces)
     const span = this.#extend(place, number)
     const cut = type === RECORD_TYPES.cut ? attempt(() => tutti.CutRecord.decode(body)) : undefined
     if (cut !== undefined) this.#onCut(number, cut)
@@ -110,12 +111,14 @@ export class SpanIndex {
     return { index: this.#index, view: this.#view!, times: this.times }
   }
 
-  #onMessages(place: BlockPlace, number: number, body: Uint8Array): void {
-    const { index, count } = messagesHead({ body })
+  #onMessages(place: BlockPlace, number: number, pieces: LogEntry['body']): void {
+    const { index, count } = messagesHead({ body: pieces[0] })
     if (index - 1 > this.#index) this.#begin(index - 1, this.#view)
     const span = this.#extend(place, number)
     this.#index = Math.max(this.#index, index + count - 1)
-    if (span !== undefined) span.last = this.#index
+    if (span === undefined) return
+    span.last = this.#index
+    addMessages(span.topics, pieces)
   }
 
   #onView(place: BlockPlace, number: number, body: Uint8Array): void {
@@ -161,13 +164,13 @@ export class SpanIndex {
   }
 
   /** Adds a record to the last span, or to a new one. */
-  #extend({ segment, offset, bytes }: BlockPlace, number: number): Span | undefined {
+  #extend({ segment, offset, bytes }: BlockPlace, number: number): SegmentSpan | undefined {
     const [index, view] = [this.#index, this.#view]
     if (index < 0 || view === undefined) return undefined
     let span = this.#open
     if (span?.segment !== segment || offset - span.offset >= SPAN_BYTES) {
-      const start = this.#state
-      span = { segment, offset, bytes, first: number, end: number, after: index, last: index, start, firstMs: 0 }
+      const contents = { after: index, last: index, start: this.#state, firstMs: 0, topics: emptyFilter() }
+      span = { segment, offset, bytes, first: number, end: number, ...contents }
       this.spans.push(span)
       this.#open = span
     }

@@ -1,4 +1,4 @@
-import type { ArchivedView, ArchiveEntry, Passage, Position, TimeMark } from '../../base/archive.js'
+import type { ArchivedView, ArchiveEntry, Passage, Position, TimeMark, TopicFilter } from '../../base/archive.js'
 import { tutti } from '../../wire/generated/control.js'
 import { decodeView } from '../../wire/view-codec.js'
 import { readBlock } from '../block.js'
@@ -30,6 +30,8 @@ export interface Span {
   start: ReadState
   /** The time in its first time record; 0: it has none. */
   firstMs: number
+  /** Undefined if its file does not tell. */
+  readonly topics: TopicFilter | undefined
 }
 
 export function viewIn(body: Uint8Array): ArchivedView {

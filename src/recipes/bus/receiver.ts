@@ -9,13 +9,8 @@
 import type { Channel, Message, View, ViewChange } from 'tutti'
 import { type MirrorListener, StateMirror } from '../../group/state-mirror.js'
 import { Fifo } from '../../runtime/fifo.js'
-import {
-  type RetainedValues,
-  TOPIC_CHANGE,
-  TOPICS_MACHINE,
-  TOPICS_PREFIX,
-  type TopicChange,
-} from '../../services/machines/topics.js'
+import { type RetainedValues, TOPIC_CHANGE, TOPICS_MACHINE, type TopicChange } from '../../services/machines/topics.js'
+import { TOPICS_PREFIX } from '../../wire/topics.js'
 import { listenTo } from '../shared-listeners.js'
 import { Attempts } from './attempts.js'
 import { bytesOf, dataOf, type Publication } from './backlog.js'

@@ -2,7 +2,7 @@ import type { IsReadable } from '../../base/archive.js'
 import { MESSAGES_HEAD_BYTES, messagesHead } from '../../log/messages-record.js'
 import { channelTag, isReservedTag } from '../../wire/channel-tags.js'
 import { readU32 } from '../../wire/header.js'
-import { TOPICS_PREFIX } from '../machines/topics.js'
+import { mayRetain, TOPICS_PREFIX } from '../../wire/topics.js'
 import { REPLICAS_CHANNEL, TO_ALL } from '../replica/messages.js'
 import { LENGTH_BYTES } from './page.js'
 
@@ -12,7 +12,7 @@ const REPLICAS = channelTag(REPLICAS_CHANNEL)
 export const isSelectable: IsReadable = body => {
   const { channel, count } = messagesHead({ body })
   if (channel !== REPLICAS) return !isReservedTag(channel)
-  if (!Buffer.from(body.buffer, body.byteOffset, body.length).includes(TOPICS_PREFIX)) return false
+  if (!mayRetain(body)) return false
   for (let [left, at] = [count, MESSAGES_HEAD_BYTES]; left > 0; left--) {
     const start = at + LENGTH_BYTES
     at = start + readU32(body, at)

@@ -1,9 +1,5 @@
+import { PAIR, topicEnd } from '../../wire/topics.js'
 import { unpackFirst } from '../msgpack/index.js'
-
-/** MessagePack's codes for an array of two, and for strings whose length is in the code or in the next byte. */
-export const PAIR = 0x92
-const FIXSTR = 0xa0
-const STR_8 = 0xd9
 
 /** A cache by topic is cleared when it reaches this many. */
 export const TOPICS_MAX = 65_536
@@ -28,9 +24,7 @@ export class TopicCache<Known extends Headed> {
   /** @throws Error if the message is malformed */
   of(block: Uint8Array, start: number, length: number): Known {
     if (length < 3 || block[start] !== PAIR) throw new RangeError('this is not a message of a bus')
-    const code = block[start + 1]
-    const isShort = code >= FIXSTR && code < FIXSTR + 32
-    const end = isShort ? 2 + code - FIXSTR : code === STR_8 ? 3 + block[start + 2] : length
+    const end = topicEnd(block, start, length)
     if (end >= length) return this.#decode(block, start, length)
     let hash = 0
     for (let i = 1; i < end; i++) hash = (Math.imul(hash, 131) + block[start + i]) & 0x3fffffff

@@ -5,9 +5,6 @@ import type { ChangeOrigin, ReplicaOptions, SnapshotDecoder } from './contract.j
 import { SLOT_BYTES, StateSize } from './state-size.js'
 import { isSameStored, loadBytes, type StoredBytes, storeBytes } from './stored-bytes.js'
 
-/** The name of the state with a bus's retained values is this prefix and the name of the bus. */
-export const TOPICS_PREFIX = 'topics '
-
 /** The value stays packed, so only a member with a subscriber decodes it. */
 export type TopicChange = readonly ['retain', topic: string, value: Uint8Array] | readonly ['clear', topic: string]
 
