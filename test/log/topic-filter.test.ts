@@ -44,7 +44,7 @@ const message = fc.oneof(
   strangeText.map(text => Buffer.from([0x92, 0xd9, text.length, ...text, 0])),
 )
 
-test('a filter admits every pattern that selects one of its messages', () => {
+test('a filter admits every pattern that selects one of its messages', async () => {
   let selected = 0
   const holes = fc.array(fc.constantFrom('', '', '*', '>'), { maxLength: 6 })
   const property = fc.property(message, holes, fc.boolean(), (bytes, wildcards, isWhole) => {
@@ -61,7 +61,7 @@ test('a filter admits every pattern that selects one of its messages', () => {
     addMessages(filter, isWhole ? [Buffer.concat(body)] : body)
     expect(filterTest(CHANNEL, ['none', pattern])(filter)).toBe(true)
   })
-  fc.assert(property, { seed: 1, numRuns: byTier(500, 2_000, 50_000) })
+  await fc.assert(property, { seed: 1, numRuns: byTier(500, 2_000, 50_000) })
   expect(selected).toBeGreaterThan(400)
 })
 

@@ -30,8 +30,8 @@ export interface PacketParserOptions {
   /** Whether this incarnation continues. One packet of a datagram may end it. */
   isOpen(): boolean
   /**
-   * A packet that begins a train, or that belongs to no stream, arrived from `from`. Returns false if its sender must not send
-   * such packets.
+   * A packet that begins a train, or that belongs to no stream, arrived from `from`. Returns false if its sender must
+   * not send such packets.
    */
   onPacket(bytes: Uint8Array, at: number, from: Endpoint): boolean
   /** The train object is used again after this call. */
