@@ -5,6 +5,7 @@ const MAIN_PAGE = '../docs/performance.md'
 
 /** The link from bench/results.md to each compared section. */
 const LINKS = {
+  deployed: `${MAIN_PAGE}#three-servers-in-production`,
   'fan-out': `${MAIN_PAGE}#fan-out`,
   stores: `${MAIN_PAGE}#map-writes`,
   requests: `${MAIN_PAGE}#requests`,
@@ -21,6 +22,14 @@ const LINKS = {
 /** For each workload: section, column, what that column measures, the row of tutti, and the other systems' rows. */
 // biome-ignore format: one workload an entry
 const WORKLOADS = {
+  'A production feed at the full rate':
+    ['deployed', 'perSecond', 'rate', /^tutti/, { JetStream: /^JetStream/ }],
+  'A production feed of 100 messages/s':
+    ['deployed', 'p50Ms', 'median latency', /^tutti/, { JetStream: /^JetStream/ }],
+  'The cost of that feed':
+    ['deployed', 'cpuMs', 'CPU time', /^tutti/, { JetStream: /^JetStream/ }],
+  'Catching up on a production feed':
+    ['deployed', 'pastPerSecond', 'rate', /^tutti/, { JetStream: /^JetStream/ }],
   'Fan-out to eight subscribers':
     ['fan-out', 'eight', 'rate', /^tutti/, { NATS: /^NATS/ }],
   'Eight live consumers that can resume':

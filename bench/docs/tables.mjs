@@ -1,20 +1,29 @@
 import { median } from '../../build/bench/harness/figures.js'
 
+/** The sections of the README whose rows are encrypted, and those whose rows are durable. */
+const ENCRYPTED = ['deployed']
+const DURABLE = ['deployed', 'stores']
+
+const guaranteesOf = name => [ENCRYPTED, DURABLE].map(sections => (sections.includes(name) ? 'yes' : 'no'))
+
 /** The README's figures: description, section, column, the row of tutti and that of its peer, if it has one. */
 // biome-ignore format: one figure a line
 const HEADLINE = [
-  ['Messages/s at each of four members that all send (1 kB each), FIFO order', 'throughput', 'messagesPerSecond', /^FIFO, 1,000 B$/],
-  ['The same with a `batch` listener', 'throughput', 'messagesPerSecond', /^FIFO, `batch` listener, 1,000 B$/],
-  ['With strings of 100 B and a `message` listener', 'throughput', 'messagesPerSecond', /^FIFO, strings/],
+  ['Three servers and three consumers on their own hosts: messages/s (1 kB each, 1,000 in flight)', 'deployed', 'perSecond', /^tutti/, /^JetStream/],
+  ['The same with 200 B', 'deployed', 'smallPerSecond', /^tutti/, /^JetStream/],
+  ['The same at 100 messages/s: median time until confirmed, ms', 'deployed', 'p50Ms', /^tutti/, /^JetStream/],
+  ['The same at 100 messages/s: CPU of all processes per message, ms', 'deployed', 'cpuMs', /^tutti/, /^JetStream/],
+  ['One of those consumers catches up: messages/s (1 kB each)', 'deployed', 'pastPerSecond', /^tutti/, /^JetStream/],
+  ['Map writes/s, 300 in flight', 'stores', 'writesPerSecond', /^tutti with logs/, /^etcd/],
   ['Messages/s at each of eight subscribers (1 kB each, 50 Mbit/s links)', 'fan-out', 'eight', /^tutti/, /^NATS/],
   ['Goodput at 1 % loss, % of a 100 Mbit/s link', 'links', 'loss1', /^tutti$/, /^TCP/],
   ['Receiving from a full 100 Mbit/s link: CPU, % of a core', 'wire', 'receiverPercent', /^tutti, 100 M/, /^TCP, 100 M/],
-  ['Durable writes/s, 300 in flight', 'stores', 'writesPerSecond', /^tutti with logs/, /^etcd/],
   ['Requests/s to a topic, 100 in flight', 'requests', 'perSecond', /bus.request/, /^NATS/],
   ['One request at a time: median latency, ms', 'requests', 'p50Ms', /bus.request/, /^NATS/],
   ['A feed of 100 messages/s, first 30 s: CPU of all processes per message, µs', 'feed-cost', 'totalMicros', /^tutti, 100 /, /^NATS, 100 /],
   ['A feed of 1,000 messages/s, first 30 s: p99 latency, ms', 'feed-cost', 'p99Ms', /^tutti, 1,000(?!.*after)/, /^NATS, 1,000(?!.*after)/],
   ['The same after 30 s', 'feed-cost', 'p99Ms', /^tutti, 1,000.*after 30 s/, /^NATS, 1,000.*after 30 s/],
+  ['Messages/s at each of four members that all send (1 kB each), FIFO order', 'throughput', 'messagesPerSecond', /^FIFO, 1,000 B$/],
 ]
 
 export const HEADLINE_SECTIONS = new Set(HEADLINE.map(([, name]) => name))
@@ -52,12 +61,13 @@ export function headlineTable(results) {
   if (measured.length === 0) return 'No results: run `npm run bench:docs`.\n'
   const lines = measured.map(([text, name, column, ...labels]) => {
     const [own, peer] = labels.map(label => runsOf(results[name], label, column))
-    return [text, cell(own), peer ? `${/\w+/.exec(labels[1].source)}: ${cell(peer)}` : '']
+    return [text, cell(own), peer ? `${/\w+/.exec(labels[1].source)}: ${cell(peer)}` : '', ...guaranteesOf(name)]
   })
-  const method = `Each cell gives the median, and the range in brackets. All processes of a row share one machine. Rows
-    that mention a link use virtual network links, and the others use the loopback interface.`
+  const method = `Each cell gives the median, and the range in brackets. *Durable* means synced to disk before it is
+    confirmed. Both systems of a row have the same two guarantees. All processes of a row share one machine. The rows
+    beside JetStream and those that mention a link use virtual networks, and the others use the loopback interface.`
   const conditions = conditionsOfRows(measured.map(([, name]) => results[name]))
-  return [table(['', 'tutti', 'for comparison'], lines), wrapped(method), conditions].join('\n')
+  return [table(['', 'tutti', 'for comparison', 'encrypted', 'durable'], lines), wrapped(method), conditions].join('\n')
 }
 
 /** The rows of the section `sick` that the page about failures repeats. */

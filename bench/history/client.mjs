@@ -1,13 +1,19 @@
 // A publisher or a consumer. It answers each command with the command's result, and ends if a message is wrong.
+import { latencyOf } from '../../build/bench/harness/figures.js'
+import { machineClock, sleepUntil } from '../../build/bench/links/real/schedule.js'
 import { CLIENTS } from './clients.mjs'
 import { ALL, Sequence, topicOf } from './messages.mjs'
 
-const { library, options, messageBytes, inFlight } = JSON.parse(process.argv[2])
-const text = 'x'.repeat(messageBytes)
+const { library, options } = JSON.parse(process.argv[2])
 let client
 let published = 0
 /** The subscription of the command `subscribe`. */
 let subscription
+
+function publishNext(text) {
+  const n = published++
+  return client.publish(topicOf(n), { n, atMs: Date.now(), text })
+}
 
 const commands = {
   async connect({ isPublisher }) {
@@ -16,15 +22,26 @@ const commands = {
   },
 
   /** Publishes the next `count` messages, as fast as the servers confirm them. */
-  async publish(count) {
+  async publish({ count, messageBytes, inFlight }) {
+    const text = 'x'.repeat(messageBytes)
     const end = published + count
     const repeat = async () => {
-      while (published < end) {
-        const n = published++
-        await client.publish(topicOf(n), { n, atMs: Date.now(), text })
-      }
+      while (published < end) await publishNext(text)
     }
     await Promise.all(Array.from({ length: inFlight }, repeat))
+  },
+
+  /** Publishes the next `count` messages on schedule, whatever is in flight. Returns the latency until confirmed. */
+  async pace({ count, messageBytes, perSecond }) {
+    const text = 'x'.repeat(messageBytes)
+    const beginMs = machineClock.now()
+    const latenciesMs = []
+    for (let i = 0; i < count; i++) {
+      await sleepUntil(beginMs + (1_000 * i) / perSecond)
+      const calledMs = machineClock.now()
+      latenciesMs.push(publishNext(text).then(() => machineClock.now() - calledMs))
+    }
+    return latencyOf(Float64Array.from(await Promise.all(latenciesMs)))
   },
 
   async subscribe({ pattern, step, from }) {
@@ -32,7 +49,7 @@ const commands = {
   },
 
   /** Reads the messages from `first` to before `end`. Returns the places of those whose numbers are in `marked`. */
-  async read({ first, end, marked = [] }) {
+  async read({ first, end, messageBytes, marked = [] }) {
     const sequence = new Sequence({ first, step: subscription.step, messageBytes })
     const marks = []
     await subscription.read((value, cursor) => {

@@ -4,6 +4,7 @@
 // - `subscribe(pattern, from)`, where `from` is 'start', 'now', a `Date` or a cursor. It resolves with a function
 //   `read(listener)`, which calls `listener(value, cursor)` until that returns true, and then ends the subscription.
 
+import { createRequire } from 'node:module'
 import { untilElected } from '../peers/until-elected.mjs'
 import { ALL } from './messages.mjs'
 
@@ -12,9 +13,11 @@ const STREAM = 'bench'
 const PULLED_MESSAGES = 2_000
 
 export const CLIENTS = {
-  async tutti({ group, ...options }) {
-    const { join } = await import('tutti')
-    const { TopicBus } = await import('tutti/bus')
+  /** @param build  the directory of a built checkout */
+  async tutti({ build, group, ...options }) {
+    const { resolve } = createRequire(`${build}/package.json`)
+    const { join } = await import(resolve('tutti'))
+    const { TopicBus } = await import(resolve('tutti/bus'))
     const bus = new TopicBus(await join(group, { ...options, voter: false, waiting: () => {} }))
     return {
       prepare() {},
@@ -32,14 +35,14 @@ export const CLIENTS = {
    * @param urls  by the name of each server
    * @param placement  where a consumer lives, and which server the client reads from. See `placeConsumer`
    */
-  async jetstream({ urls, placement }) {
+  async jetstream({ urls, tls, placement }) {
     const { connect } = await import('@nats-io/transport-node')
     const { jetstream, jetstreamManager } = await import('@nats-io/jetstream')
     const names = Object.keys(urls)
     const options = { noRandomize: true, ignoreClusterUpdates: true, maxReconnectAttempts: -1, reconnectTimeWait: 50 }
     const [connections, clients] = [{}, {}]
     for (const name of names) {
-      connections[name] = await untilElected(() => connect({ ...options, servers: urls[name] }))
+      connections[name] = await untilElected(() => connect({ ...options, tls, servers: urls[name] }))
       clients[name] = jetstream(connections[name], { timeout: 60_000 })
     }
     const manager = await jetstreamManager(connections[names[0]], { checkAPI: false, timeout: 2_000 })
@@ -93,7 +96,7 @@ function startOf(from) {
  * it creates consumers until one is on the server that spreads the traffic best.
  */
 async function placeConsumer(manager, config, placement, names, streamLeader) {
-  const add = () => manager.consumers.add(STREAM, config)
+  const add = () => untilElected(() => manager.consumers.add(STREAM, config))
   let info = await add()
   if (placement === undefined) return { info, server: info.cluster.leader }
   if (!placement.isBalanced) return { info, server: names[placement.rank % names.length] }

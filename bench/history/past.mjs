@@ -35,15 +35,15 @@ export async function* measure(systems, settings) {
 
 class FilledLog extends Testbed {
   #count
-  #starts
+  #settings
   #reader
 
   constructor(system, megabytes, settings) {
     const count = countFor(1e6 * megabytes, settings.messageBytes)
-    super(system, { ...settings, keepBytes: 2 * count * (settings.messageBytes + RECORD_BYTES) })
+    super(system, 2 * count * (settings.messageBytes + RECORD_BYTES))
     this.label = `${labelOf(system)}, ${megabytes.toLocaleString('en-US')} MB`
     this.#count = count
-    this.#starts = settings.starts
+    this.#settings = settings
   }
 
   /** The reader falls behind by the whole log, which its peak memory includes. Catching up then warms it up. */
@@ -52,8 +52,9 @@ class FilledLog extends Testbed {
     const publisher = await this.addClient({ isPublisher: true })
     this.#reader = await this.addClient({})
     await this.#reader.ask(['subscribe', { ...ALL, from: 'now' }])
-    await publisher.ask(['publish', this.#count])
-    await this.#reader.ask(['read', { first: 0, end: this.#count }])
+    const { messageBytes, inFlight } = this.#settings
+    await publisher.ask(['publish', { count: this.#count, messageBytes, inFlight }])
+    await this.#readAll()
   }
 
   async measure() {
@@ -76,8 +77,12 @@ class FilledLog extends Testbed {
   async #catchUp(selection, marked) {
     const beginMs = performance.now()
     await this.#reader.ask(['subscribe', { ...selection, from: 'start' }])
-    const marks = await this.#reader.ask(['read', { first: 0, end: this.#count, marked }])
+    const marks = await this.#readAll(marked)
     return { marks, perSecond: (1_000 * this.#count) / (performance.now() - beginMs) }
+  }
+
+  #readAll(marked) {
+    return this.#reader.ask(['read', { first: 0, end: this.#count, messageBytes: this.#settings.messageBytes, marked }])
   }
 
   async #resume(marks, isByTime) {
@@ -88,8 +93,9 @@ class FilledLog extends Testbed {
 
   /** One message in each part of the log, but never the last one. They differ in each round, so no cache has them. */
   #randomPlaces() {
-    const part = Math.floor((this.#count - 1) / this.#starts)
-    return Array.from({ length: this.#starts }, (_, i) => i * part + randomInt(part))
+    const { starts } = this.#settings
+    const part = Math.floor((this.#count - 1) / starts)
+    return Array.from({ length: starts }, (_, i) => i * part + randomInt(part))
   }
 }
 

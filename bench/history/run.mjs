@@ -1,5 +1,6 @@
 import { Argument, Option, program } from 'commander'
-import { positive } from '../harness/flags.mjs'
+import { positive, whole } from '../harness/flags.mjs'
+import { printRounds } from '../harness/print-rounds.mjs'
 import { requireServers } from '../stores/stores.mjs'
 import * as live from './live.mjs'
 import * as past from './past.mjs'
@@ -8,7 +9,6 @@ import { SYSTEMS } from './systems.mjs'
 const PARTS = { past, live }
 
 const sizes = text => text.split(',').map(positive)
-const whole = text => Math.ceil(positive(text))
 
 program
   .name('node bench/history/run.mjs')
@@ -27,22 +27,9 @@ program
 const { only, rounds, ...settings } = program.opts()
 const { measure, SETTINGS, COLUMNS } = PARTS[program.args[0]]
 const systems = only === undefined ? Object.values(SYSTEMS) : [SYSTEMS[only]]
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(1))
+await printRounds(measureChosen(), rounds, COLUMNS)
 
-try {
+async function* measureChosen() {
   requireServers(systems)
-  let done = 0
-  for await (const rows of measure(systems, { ...SETTINGS, ...settings })) {
-    for (const [label, figures] of rows) console.log(`${label}: ${textOf(figures)}`)
-    if (++done >= rounds) break
-  }
-} catch (error) {
-  program.error(error.message)
-}
-
-function textOf(figures) {
-  const rounded = value => value.toLocaleString('en-US', { maximumSignificantDigits: 3 })
-  return Object.entries(COLUMNS)
-    .map(([key, heading]) => `${rounded(figures[key])} (${heading})`)
-    .join('; ')
+  yield* measure(systems, { ...SETTINGS, ...settings })
 }

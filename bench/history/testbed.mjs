@@ -16,16 +16,13 @@ const POLL_MS = 10
 /** Three servers of a system of systems.mjs, and their clients. A host has an `address` and a `launcher`. */
 export class Testbed extends Workspace {
   servers = []
-  #system
-  #settings
   #site
 
-  /** @param settings  `messageBytes`, `inFlight`, and `keepBytes`, which is the most that the servers must keep */
-  constructor(system, settings) {
+  /** @param keepBytes  the most that the servers must keep */
+  constructor(system, keepBytes) {
     super()
-    this.#system = system
-    this.#settings = settings
-    this.#site = { ...freeGroup(GROUP_PORTS), keepBytes: settings.keepBytes, servers: this.servers }
+    this.system = system
+    this.#site = { ...freeGroup(GROUP_PORTS), dir: this.dir, keepBytes, servers: this.servers }
   }
 
   async startServers(hosts = SERVER_NAMES.map(() => THIS_HOST)) {
@@ -35,18 +32,19 @@ export class Testbed extends Workspace {
       const [clientPort, routePort, httpPort] = [...ports].slice(3 * i)
       this.servers.push({ ...hosts[i], name, dir: `${this.dir}/${name}`, clientPort, routePort, httpPort })
     }
+    Object.assign(this.#site, this.system.configure(this.#site))
     for (const server of this.servers) this.#start(server)
   }
 
   /** Returns a connected process of client.mjs. */
   async addClient({ host = THIS_HOST, isPublisher = false, ...further }) {
-    const { library, clientOptions } = this.#system
+    const { library, clientOptions } = this.system
     const options = { ...clientOptions(host.address, this.#site), ...further }
-    const client = this.keep(new Forked(CLIENT, { ...this.#settings, library, options }, host.launcher))
+    const client = this.keep(new Forked(CLIENT, { library, options }, host.launcher))
     // A client would wait for a server that could not start.
     const failures = this.servers.map(async ({ process }) => {
       const code = await process.ended
-      throw new Error(`a server of ${this.#system.title} ended with exit code ${code}: ${process.errors}`)
+      throw new Error(`a server of ${this.system.title} ended with exit code ${code}: ${process.errors}`)
     })
     await Promise.race([client.ask(['connect', { isPublisher }]), ...failures])
     return client
@@ -60,15 +58,15 @@ export class Testbed extends Workspace {
     this.#start(server)
     while (!(await isHealthy(server))) {
       if (performance.now() - beginMs > START_MS_MAX)
-        throw new Error(`a server of ${this.#system.title} has not become healthy: ${server.process.errors}`)
+        throw new Error(`a server of ${this.system.title} has not become healthy: ${server.process.errors}`)
       await delay(POLL_MS)
     }
     return performance.now() - beginMs
   }
 
   #start(server) {
-    const command = [...server.launcher, ...this.#system.command(server, this.#site)]
-    server.process = this.run(command, { TUTTI_SECRET: undefined })
+    const command = [...server.launcher, ...this.system.command(server, this.#site)]
+    server.process = this.run(command, { TUTTI_SECRET: this.#site.secret })
   }
 }
 

@@ -3,14 +3,12 @@ import { chownSync, writeFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { LanCluster } from '../harness/lan-cluster.mjs'
+import { asNobodyIn, NOBODY } from '../harness/nobody.mjs'
 import { CLIENT_PORT } from './systems.mjs'
 
 const CLIENT = fileURLToPath(new URL('client.mjs', import.meta.url))
 /** As under a service manager, a server is killed if it is still running this long after SIGTERM. */
 const STOP_MS_MAX = 10_000
-/** The servers run as this user, because root may exceed the system's limits for socket buffers. */
-const NOBODY = 65_534
-const AS_NOBODY = ['setpriv', `--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups']
 
 /** Three hosts on a switch, each with a server of one system and a client that writes all the time. */
 export class OutageCluster extends LanCluster {
@@ -46,7 +44,7 @@ export class OutageCluster extends LanCluster {
     this.setPorts(servers, 'master br0')
     for (const server of servers) {
       const command = this.#system.command(server, this.servers)
-      server.process = this.runOn(server.host, [...AS_NOBODY, 'env', '-C', this.dir, ...command])
+      server.process = this.runOn(server.host, [...asNobodyIn(this.dir), ...command])
     }
   }
 

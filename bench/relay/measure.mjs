@@ -1,11 +1,11 @@
 // Requests between two clients on different hosts: directly, through a server of tutti, and through NATS.
-import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { Forked } from '../../build/bench/harness/forked.js'
 import { Lan } from '../../build/bench/harness/namespaces/lan.js'
 import { measureShuffled } from '../../build/bench/harness/shuffled.js'
+import { writeCertificate } from '../harness/certificate.mjs'
 import { Workspace } from '../harness/workspace.mjs'
 import { aptLine } from '../peers/packages.mjs'
 
@@ -100,12 +100,8 @@ function startTutti({ workspace, lan, port }, isEncrypted) {
 /** Starts one server, which is the shortest way through NATS, and returns the options of its clients. */
 async function startNats({ workspace, lan, port }, isEncrypted) {
   const address = lan.address(0)
-  const [cert, key, config] = ['cert.pem', 'key.pem', `nats-${port}.conf`].map(file => `${workspace.dir}/${file}`)
-  if (isEncrypted) {
-    const subject = ['-subj', '/CN=nats', '-addext', `subjectAltName=IP:${address}`]
-    const files = ['-keyout', key, '-out', cert]
-    execFileSync('openssl', ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', ...subject, ...files], { stdio: 'pipe' })
-  }
+  const config = `${workspace.dir}/nats-${port}.conf`
+  const { cert, key } = isEncrypted ? writeCertificate(workspace.dir, [address]) : {}
   const tls = isEncrypted ? `tls { cert_file: "${cert}", key_file: "${key}" }` : ''
   writeFileSync(config, `listen: ${address}:${port}\n${tls}\n`)
   // It logs to its standard error.

@@ -1,21 +1,11 @@
 // @module-tag slow
 
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { whyNoShapedLinks } from '../../bench/harness/namespaces/availability.js'
 import { has } from '../../bench/peers/packages.mjs'
+import { rowsOf } from './bench-rows.js'
 
 const hasLinks = whyNoShapedLinks() === undefined
-
-/** The label of each row, and whether each of its figures is positive. */
-async function rowsOf(...args: string[]): Promise<[string, boolean[]][]> {
-  const { stdout } = await promisify(execFile)(process.execPath, ['bench/history/run.mjs', ...args])
-  return [...stdout.matchAll(/^(.*?): (.*)$/gm)].map(([, label, figures]) => [
-    label.replace(/\d+\.\d+\.\d+/, 'VERSION'),
-    figures.split('; ').map(figure => Number.parseFloat(figure) > 0),
-  ])
-}
 
 for (const [system, label, liveLabels] of [
   ['tutti', 'tutti', ['tutti']],
@@ -30,7 +20,7 @@ for (const [system, label, liveLabels] of [
       // The second round reads after the restart of a server.
       const small = ['--rounds', '2', '--log-megabytes', '1', '--message-bytes', '500']
       const row = [`${label}, 1 MB`, Array(7).fill(true)]
-      expect(await rowsOf('past', '--only', system, ...small)).toEqual([row, row])
+      expect(await rowsOf('history', 'past', '--only', system, ...small)).toEqual([row, row])
     },
   )
 
@@ -39,7 +29,9 @@ for (const [system, label, liveLabels] of [
     { timeout: 120_000 },
     async () => {
       const short = ['--rounds', '1', '--consumers', '2', '--seconds', '0.1', '--warm-up-seconds', '0.01']
-      expect(await rowsOf('live', '--only', system, ...short)).toEqual(liveLabels.map(each => [each, [true, true]]))
+      expect(await rowsOf('history', 'live', '--only', system, ...short)).toEqual(
+        liveLabels.map(each => [each, [true, true]]),
+      )
     },
   )
 }

@@ -32,6 +32,9 @@ const feed = {
   },
 }
 
+const figures = { perSecond: [9], smallPerSecond: [20], p50Ms: [4], cpuMs: [5], pastPerSecond: [60] }
+const deployed = { ...latency, rows: { tutti: figures, 'JetStream 2.15.1': figures } }
+
 describe('the published figures', () => {
   it('match the results file (npm run bench:docs -- --render)', { tags: 'slow' }, () => {
     const results = readResults()
@@ -71,9 +74,16 @@ describe('the published figures', () => {
   })
 
   it('stand beside a peer in the README, which leaves out a section without results', () => {
-    expect(headlineTable(readResults()).match(/\| \w+: \d.* \|$/gm)).toHaveLength(9)
-    expect(headlineTable({ wire }).split('\n')[2]).toMatch(/100 Mbit\/s.* \| 20 \| TCP: 25 \|$/)
+    expect(headlineTable({ deployed, ...readResults() }).match(/\| \w+: \d.* \|$/gm)).toHaveLength(14)
+    expect(headlineTable({ wire }).split('\n')[2]).toMatch(/100 Mbit\/s.* \| 20 \| TCP: 25 \| no \| no \|$/)
     expect(sectionTable('wire', undefined)).toBe('No results: run `npm run bench:docs -- wire`.\n')
+  })
+
+  it('begin with the production deployment in the README, and say which rows are encrypted and durable', () => {
+    const [head, , first, ...others] = headlineTable({ ...readResults(), deployed }).split('\n')
+    expect(head).toMatch(/\| encrypted \| durable \|$/)
+    expect(first).toMatch(/^\| Three servers.* \| 9 \| JetStream: 9 \| yes \| yes \|$/)
+    expect(others.find(line => line.includes('etcd'))).toMatch(/\| no \| yes \|$/)
   })
 
   it('include the full rate in the README, for only one order', () => {
@@ -121,7 +131,7 @@ describe('the published figures', () => {
   })
 
   it('have a result for every comparison of the summary', () => {
-    expect(summaryTable(readResults()).match(/^\| \[/gm)).toHaveLength(32)
+    expect(summaryTable({ deployed, ...readResults() }).match(/^\| \[/gm)).toHaveLength(36)
   })
 })
 

@@ -1,0 +1,37 @@
+import { deployedTutti, JETSTREAM, measure, SETTINGS, SMOKE } from '../../deployed/measure.mjs'
+import { labelOf, requireServers } from '../../stores/stores.mjs'
+
+/** A load that tutti is not tuned to. It runs on processes that are warm already. */
+const OTHER_LOAD = { messageBytes: 3_500, perSecond: 450, inFlight: 300, warmUpSeconds: 0 }
+
+export default {
+  setUpSeconds: 150,
+  roundSeconds: 48,
+  settings: { ...SETTINGS, smallBytes: undefined, pacedSeconds: 2, seconds: 2, warmUpSeconds: 12 },
+  smoke: SMOKE,
+  columns: {
+    p50Ms: 'steady rate: p50, ms',
+    cpuMs: 'CPU per message, ms',
+    perSecond: 'full rate: messages/s',
+    pastPerSecond: 'catching up: messages/s',
+  },
+  method: ({ pacedSeconds, seconds, warmUpSeconds }) =>
+    `The other load has messages of ${OTHER_LOAD.messageBytes.toLocaleString('en-US')} B, ${OTHER_LOAD.perSecond} a
+    second at the steady rate, and ${OTHER_LOAD.inFlight} in flight at the full rate. After a warm-up of
+    ${warmUpSeconds} s, the rows take turns: ${pacedSeconds} s at the steady rate, and about ${seconds} s at the full
+    rate.`,
+  async *warmRounds(settings) {
+    requireServers([JETSTREAM])
+    const tutti = deployedTutti()
+    const row = (system, variant, own) => ({ label: `${labelOf(system)}, ${variant}`, system, ...own })
+    const both = (variant, own) => [tutti, JETSTREAM].map(system => row(system, variant, own))
+    const rows = [
+      ...both('as above'),
+      row(deployedTutti({ isMulticast: true }), 'multicast'),
+      row(deployedTutti({ isOrdinaryUser: true }), 'an ordinary user with 208 KiB'),
+      ...both('ten consumers', { consumers: 10 }),
+      ...both('another load', OTHER_LOAD),
+    ]
+    yield* measure(rows, settings)
+  },
+}
