@@ -34,26 +34,35 @@ export interface SendOptions extends TellOptions {
 export const classOf = (order: Order | undefined, safe: boolean): number =>
   (order === undefined ? UNSTATED_ORDER : ORDERS.indexOf(order)) + (safe ? SAFE_CLASS : 0)
 
-/** @throws TuttiError if an argument is invalid */
-const checkedClassOf = (order: unknown, safe: unknown): number =>
-  classOf(order === undefined ? undefined : checkOrder('order', order), checkFlag('safe', safe))
+/** A member's defaults for its messages. */
+interface SendDefaults {
+  readonly order: Order | undefined
+  readonly safe: boolean
+  readonly byzantine?: object | undefined
+}
 
 /**
  * The class of a message with these options.
- * @param defaults  the member's defaults
- * @param defaultClass  the class of those defaults
+ * @param defaultClass  the class of the defaults
+ * @throws TuttiError if an option is invalid
  */
-export function classWith(
-  options: SendOptions | undefined,
-  defaults: { readonly order: Order | undefined; readonly safe: boolean; readonly byzantine?: object | undefined },
-  defaultClass: number,
-): number {
+export function classWith(options: SendOptions | undefined, defaults: SendDefaults, defaultClass: number): number {
   if (options === undefined) return defaultClass
   checkSendOptions(options)
   if (options.order === undefined && options.safe === undefined) return defaultClass
   const { order = defaults.order, safe = defaults.safe } = options
-  const messageClass = checkedClassOf(order, safe)
-  if (defaults.byzantine === undefined) return messageClass
+  const checkedOrder = order === undefined ? undefined : checkOrder('order', order)
+  return statedClass(checkedOrder, checkFlag('safe', safe), defaults, defaultClass)
+}
+
+/** Like `classWith`, for values that are known to be valid. @throws TuttiError if the mode lacks that order */
+export function statedClass(
+  order: Order | undefined,
+  safe: boolean,
+  defaults: SendDefaults,
+  defaultClass: number,
+): number {
+  if (defaults.byzantine === undefined) return classOf(order, safe)
   if (order === 'fifo' || order === 'causal') throw crashTolerantOnly(`order: '${order}'`)
   return defaultClass
 }

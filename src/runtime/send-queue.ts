@@ -3,6 +3,8 @@ import { TuttiError } from '../base/errors.js'
 import type { SendProgress } from '../protocol/contract/events.js'
 import { type Lane, PROTOCOL } from '../protocol/multicast/lane.js'
 import { isSafeClass } from '../wire/order.js'
+import { rejectSoon, type SendOutcome } from './send-outcome.js'
+import { Settlements } from './settlements.js'
 import { MESSAGE, type Traffic } from './traffic.js'
 import { WaitingLine } from './waiting-line.js'
 
@@ -12,21 +14,59 @@ export interface Sent {
   readonly view: number
 }
 
-/** A send whose promise has not been settled. */
+/** A send that has not been decided. */
 export interface PendingSend {
   readonly data: Uint8Array
   /** Message class. */
   readonly class: number
   readonly traffic: Traffic
-  readonly resolve: (sent: Sent) => void
-  readonly reject: (error: TuttiError) => void
+  resolve(sent: Sent): void
+  reject(error: TuttiError): void
 }
 
-interface Queued extends PendingSend {
+/** The one record of a send: in the line, in flight, and among the `Settlements`. */
+class QueuedSend implements PendingSend {
+  readonly data: Uint8Array
   class: number
+  readonly traffic: Traffic
   readonly check: number
   /** Removes the listener from the signal. */
-  readonly detach: () => void
+  detach = NOTHING
+  readonly #outcome: SendOutcome<Sent>
+  readonly #settlements: Settlements
+  #sent: Sent | undefined
+  #error: TuttiError | undefined
+
+  constructor(
+    data: Uint8Array,
+    messageClass: number,
+    traffic: Traffic,
+    check: number,
+    outcome: SendOutcome<Sent>,
+    settlements: Settlements,
+  ) {
+    this.data = data
+    this.class = messageClass
+    this.traffic = traffic
+    this.check = check
+    this.#outcome = outcome
+    this.#settlements = settlements
+  }
+
+  resolve(sent: Sent): void {
+    this.#sent = sent
+    this.#settlements.add(this)
+  }
+
+  reject(error: TuttiError): void {
+    this.#error = error
+    this.#settlements.add(this)
+  }
+
+  settle(): void {
+    if (this.#error === undefined) this.#outcome.resolve(this.#sent!)
+    else this.#outcome.reject(this.#error)
+  }
 }
 
 /** Submits a message to the engine. An error means that it can never be sent. */
@@ -42,10 +82,11 @@ type Submit = (
  * calls.
  */
 export class SendQueue {
-  readonly #control = new WaitingLine<Queued>()
-  readonly #inOrder = new WaitingLine<Queued>()
+  readonly #control = new WaitingLine<QueuedSend>()
+  readonly #inOrder = new WaitingLine<QueuedSend>()
+  readonly #settlements = new Settlements()
   /** The fragmented messages whose rest waits for the window. Null stands for an offer, which has no promise. */
-  #partial: (Queued | null)[] = []
+  #partial: (QueuedSend | null)[] = []
   /** Number of bounded sends that wait. */
   #bounded = 0
   readonly #waitingMax: number
@@ -95,12 +136,12 @@ export class SendQueue {
 
   /** The first send that waits for the window. */
   get first(): PendingSend | undefined {
-    return this.#partial.find(owner => owner !== null) ?? this.#control.first ?? this.#inOrder.first
+    return this.#partial.find(isSend) ?? this.#control.first ?? this.#inOrder.first
   }
 
   /**
-   * A safe message is settled when it is safe, any other one when it is accepted.
-   * @param check  see `Engine.submit`
+   * Like `enqueue`, for a caller that wants a promise. Returns the result itself if the message is accepted at once.
+   * @throws TuttiError if it is refused at once
    */
   send(
     data: Uint8Array,
@@ -109,40 +150,49 @@ export class SendQueue {
     traffic: Traffic = MESSAGE,
     check = 0,
   ): Sent | Promise<Sent> {
-    // Usually the window is open and no other send waits. A second promise would then cost as much as the message
-    // itself.
-    if (!isSafeClass(messageClass) && this.length === 0 && this.#partial.length === 0) {
+    // Usually the window is open and no other send waits. A promise would then cost as much as the message itself.
+    // The result must not overtake those of earlier sends, though.
+    if (!isSafeClass(messageClass) && this.#isClear() && this.#settlements.isEmpty) {
       const sentClass = this.#classNow(messageClass)
       const result = this.#submit(data, sentClass, traffic.lane, check)
       if (result instanceof TuttiError) throw result
       if (result === 'taken')
         return this.#onSent({ data, class: sentClass, traffic, resolve: NOTHING, reject: NOTHING })
       if (result === 'pending') {
-        return new Promise((resolve, reject) => {
-          this.#partial.push({ data, class: sentClass, check, traffic, resolve, reject, detach: NOTHING })
-        })
+        const call = Promise.withResolvers<Sent>()
+        this.#partial.push(new QueuedSend(data, sentClass, traffic, check, call, this.#settlements))
+        return call.promise
       }
     }
-    return new Promise((resolve, reject) => {
-      const line = traffic.lane === PROTOCOL ? this.#control : this.#inOrder
-      if (traffic.isBounded && this.#bounded >= this.#waitingMax) throw overflow(this.#waitingMax)
-      const detach = onAbort(signal, () => {
-        line.remove(waiting)
-        this.#onDequeued(waiting)
-        reject(aborted(signal!))
-        // The next send may be in a lane that has room.
-        queueMicrotask(() => this.pump())
-      })
-      const waiting: Queued = { data, class: messageClass, check, traffic, resolve, reject, detach }
-      line.push(waiting)
-      if (traffic.isBounded) this.#bounded++
-      this.pump()
-    })
+    const call = Promise.withResolvers<Sent>()
+    this.enqueue(data, messageClass, signal, traffic, check, call)
+    return call.promise
+  }
+
+  /**
+   * A safe message is settled when it is safe, any other one when it is accepted.
+   * @param check  see `Engine.submit`
+   */
+  enqueue(
+    data: Uint8Array,
+    messageClass: number,
+    signal: AbortSignal | undefined,
+    traffic: Traffic,
+    check: number,
+    outcome: SendOutcome<Sent>,
+  ): void {
+    if (traffic.isBounded && this.#bounded >= this.#waitingMax) return rejectSoon(outcome, overflow(this.#waitingMax))
+    const line = traffic.lane === PROTOCOL ? this.#control : this.#inOrder
+    const waiting = new QueuedSend(data, messageClass, traffic, check, outcome, this.#settlements)
+    if (signal !== undefined) this.#withdrawOnAbort(signal, waiting, line)
+    line.push(waiting)
+    if (traffic.isBounded) this.#bounded++
+    this.pump()
   }
 
   /** Submits a message that is not safe, without a promise. Returns false if it would have to wait. */
   offer(data: Uint8Array, messageClass: number, lane: Lane, check = 0): boolean {
-    if (this.length > 0 || this.#partial.length > 0) return false
+    if (!this.#isClear()) return false
     const result = this.#submit(data, messageClass, lane, check)
     if (result === 'pending') this.onPartialOffer()
     return result === 'taken' || result === 'pending'
@@ -158,7 +208,7 @@ export class SendQueue {
   /** Submits the sends that wait, until the window closes. */
   pump(): void {
     // The promise of a message that is sent in parts settles before those of later messages.
-    while (this.length > 0 && !this.#partial.some(owner => owner !== null)) {
+    while (this.length > 0 && !this.#partial.some(isSend)) {
       const line = this.#control.size > 0 ? this.#control : this.#inOrder
       const waiting = line.first!
       const sentClass = this.#classNow(waiting.class)
@@ -227,7 +277,20 @@ export class SendQueue {
     this.pump()
   }
 
-  #rejectAll(sends: Queued[], error: TuttiError): Queued[] {
+  #isClear(): boolean {
+    return this.length === 0 && this.#partial.length === 0
+  }
+
+  #withdrawOnAbort(signal: AbortSignal, waiting: QueuedSend, line: WaitingLine<QueuedSend>): void {
+    waiting.detach = onAbort(signal, () => {
+      line.remove(waiting)
+      this.#rejectAll([waiting], aborted(signal))
+      // The next send may be in a lane that has room.
+      queueMicrotask(() => this.pump())
+    })
+  }
+
+  #rejectAll(sends: QueuedSend[], error: TuttiError): QueuedSend[] {
     for (const each of sends) {
       this.#onDequeued(each)
       each.reject(error)
@@ -235,13 +298,15 @@ export class SendQueue {
     return sends
   }
 
-  #onDequeued({ traffic, detach }: Queued): void {
+  #onDequeued({ traffic, detach }: QueuedSend): void {
     detach()
     if (traffic.isBounded) this.#bounded--
   }
 }
 
 const ALL = (): boolean => true
+
+const isSend = (owner: QueuedSend | null): boolean => owner !== null
 
 export const notMember = (): TuttiError => new TuttiError('ERR_TUTTI_NOT_MEMBER', 'the receiver has left the group')
 

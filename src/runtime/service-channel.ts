@@ -8,6 +8,7 @@ import type { AgreedView } from '../wire/view-codec.js'
 import type { MemberContext } from './context.js'
 import type { SendManager } from './send-manager.js'
 import { bytesOf, classOf } from './send-options.js'
+import { rejectSoon, type SendOutcome } from './send-outcome.js'
 import { notMember } from './send-queue.js'
 import type { Traffic } from './traffic.js'
 import type { ReadAhead } from './unread/read-ahead.js'
@@ -51,18 +52,22 @@ export class ServiceChannel {
   }
 
   /** Sends to all members in total order. Settles as `group.send` does. */
-  multicast(data: Uint8Array, { safe, signal, traffic }: MulticastOptions): Promise<unknown> {
+  multicast(data: Uint8Array, options: MulticastOptions): Promise<unknown> {
+    const call = Promise.withResolvers<unknown>()
+    this.post(data, options, call)
+    return call.promise
+  }
+
+  /** Like `multicast`, for a caller that has its own record of the message. */
+  post(data: Uint8Array, { safe, signal, traffic }: MulticastOptions, outcome: SendOutcome): void {
     const { engine, lifecycle } = this.#context
-    // An async function would add two promises to each write.
     try {
       lifecycle.checkOpen()
       throwIfAborted(signal)
       const messageClass = this.#class + classOf('total', safe || engine.isLogged)
-      return Promise.resolve(
-        this.#sends.toGroup.send(bytesOf(data, this.payloadBytesMax), messageClass, signal, traffic),
-      )
+      this.#sends.toGroup.enqueue(bytesOf(data, this.payloadBytesMax), messageClass, signal, traffic, 0, outcome)
     } catch (error) {
-      return Promise.reject(error)
+      rejectSoon(outcome, error)
     }
   }
 

@@ -1,6 +1,7 @@
-import { onAbort } from '../base/async.js'
+import { NOTHING, onAbort } from '../base/async.js'
 import { TuttiError } from '../base/errors.js'
 import type { MemberContext } from '../runtime/context.js'
+import type { SendOutcome } from '../runtime/send-outcome.js'
 
 const LEAVE_POLL_MS = 5
 /** A member that leaves waits no longer for its durable sends if none has settled for this long. */
@@ -14,11 +15,75 @@ export class AbortedInFlight extends TuttiError {
   }
 }
 
-/** The application's sends that resolve only when their message is durable. */
+/** What a durable send reports to `DurableSends`. */
+interface Progress {
+  onSafe(send: DurableSend<unknown>): void
+  onSettled(): void
+}
+
+/** The outcome of a safe send. It holds the result back until the message is durable. */
+class DurableSend<Result> implements SendOutcome<Result> {
+  readonly #progress: Progress
+  /** Undefined once it has been called. */
+  #outcome: SendOutcome<Result> | undefined
+  #result: Result | undefined
+  #detach = NOTHING
+
+  constructor(progress: Progress, outcome: SendOutcome<Result>) {
+    this.#progress = progress
+    this.#outcome = outcome
+  }
+
+  /**
+   * Lets the signal end the caller's wait. Call this after the send is queued: if the signal can still withdraw the
+   * message, the queue's error then comes first.
+   */
+  endOnAbort(signal: AbortSignal): void {
+    this.#detach = onAbort(signal, () => queueMicrotask(() => this.#take()?.reject(new AbortedInFlight(signal))))
+  }
+
+  resolve(result: Result): void {
+    this.#result = result
+    this.#progress.onSafe(this)
+  }
+
+  reject(error: unknown): void {
+    this.#progress.onSettled()
+    this.#take()?.reject(error)
+  }
+
+  /** The message is durable. */
+  settle(): void {
+    this.#progress.onSettled()
+    this.#take()?.resolve(this.#result!)
+  }
+
+  #take(): SendOutcome<Result> | undefined {
+    const outcome = this.#outcome
+    this.#outcome = undefined
+    this.#detach()
+    return outcome
+  }
+}
+
+/**
+ * The application's sends that resolve only when their message is durable. Those that become safe in one turn are a
+ * round, which waits for one confirmation.
+ */
 export class DurableSends {
   readonly #context: MemberContext
   readonly #confirm: () => Promise<void>
   #unsettled = 0
+  /** The round that is being collected. */
+  #round: DurableSend<unknown>[] = []
+  readonly #progress: Progress = {
+    onSafe: send => {
+      if (this.#round.push(send) === 1) void this.#confirmRound()
+    },
+    onSettled: () => {
+      this.#unsettled--
+    },
+  }
 
   /** @param confirm  resolves when the messages of this member that it has delivered so far are durable */
   constructor(context: MemberContext, confirm: () => Promise<void>) {
@@ -30,25 +95,10 @@ export class DurableSends {
     return this.#unsettled === 0
   }
 
-  /** @param sending  resolves when the message is safe, and rejects if `signal` withdraws it from the queue */
-  add<Result>(sending: Result | Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
-    const { promise, resolve, reject } = Promise.withResolvers<Result>()
-    // The microtask lets the error of a withdrawn message come first.
-    const detach = onAbort(signal, () => queueMicrotask(() => reject(new AbortedInFlight(signal!))))
-    const settle = async (): Promise<void> => {
-      this.#unsettled++
-      try {
-        const sent = await sending
-        await this.#confirm()
-        resolve(sent)
-      } catch (error) {
-        reject(error)
-      }
-      this.#unsettled--
-      detach()
-    }
-    void settle()
-    return promise
+  /** Returns the outcome to pass to a safe send. It calls `outcome` when the message is durable, or has failed. */
+  add<Result>(outcome: SendOutcome<Result>): DurableSend<Result> {
+    this.#unsettled++
+    return new DurableSend(this.#progress, outcome)
   }
 
   /** Delays a member that leaves, because the voters confirm its messages only while it is in their view. */
@@ -62,5 +112,19 @@ export class DurableSends {
       else driver.after(LEAVE_POLL_MS, () => poll(left, left === before ? stalledMs + LEAVE_POLL_MS : 0))
     }
     poll(0, 0)
+  }
+
+  async #confirmRound(): Promise<void> {
+    // The other sends of this turn are resolved in the current microtask.
+    await undefined
+    const round = this.#round
+    this.#round = []
+    try {
+      await this.#confirm()
+    } catch (error) {
+      for (const send of round) send.reject(error)
+      return
+    }
+    for (const send of round) send.settle()
   }
 }

@@ -1,6 +1,6 @@
 import type { Group } from 'tutti'
 import type { ReportFailure } from '../reporter.js'
-import type { Outgoing } from './publisher.js'
+import type { Outgoing } from './pending-publish.js'
 import type { SizedSubscriber } from './types.js'
 
 /** What an adapter does if its message does not get through. */

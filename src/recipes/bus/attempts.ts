@@ -10,32 +10,63 @@
 import { type Channel, TuttiError } from 'tutti'
 import type { Delivery } from '../../base/delivery.js'
 import { hasCode, isLost } from '../../base/errors.js'
+import { rejectSoon, type SendOutcome } from '../../runtime/send-outcome.js'
 import { type Content, type OwnMessage, SentMessages } from '../../services/feed/sent-messages.js'
 import type { OwnWatcher } from '../../services/feed/service.js'
+import { type Linked, LinkedList } from '../../services/requests/linked-list.js'
 
 const REMEDY =
   'this member was separated from the group. `publish` waits until it is back, and has looked its messages up in the ' +
   'log. Start or reconnect the servers'
 
 /** One transmission of a message. It ends with one call of `resolve`, `reject` or `onMissing`. */
-export interface Transmission {
+export interface Transmission extends SendOutcome<void> {
   readonly content: Content
   /** Resolve only when the message is durable. */
   readonly isDurable: boolean
-  /** @param withdraws  ask it just before a change that has waited is sent. If it returns true, do not send */
-  transmit(withdraws: () => boolean): Promise<unknown>
-  resolve(): void
-  reject(error: unknown): void
+  /** Sends the message, with `outcome` for the result. @throws TuttiError if a change is refused at once */
+  transmit(outcome: SendOutcome, attempt: Attempt): void
   /** The log lacks the message. The calls come in the order of the messages. @param error  none if it was not sent */
   onMissing(error?: unknown): void
 }
 
-interface Attempt extends OwnMessage {
+/** A transmission until its fate is known. It is the outcome of its send. */
+export class Attempt implements OwnMessage, SendOutcome, Linked<Attempt> {
   readonly transmission: Transmission
-  /** Resolves with the error of the transmission, if any. */
-  outcome: Promise<unknown>
-  /** Its stint has ended, so the lookup decides about it. */
-  isInterrupted: boolean
+  readonly content: Content
+  isOpen = true
+  state: OwnMessage['state'] = 'expected'
+  token = 0
+  /** Set when its stint has ended, so that the lookup decides about it. Gets the error of the send, if any. */
+  interruption: PromiseWithResolvers<unknown> | undefined
+  isWithdrawn = false
+  older: Attempt | undefined
+  newer: Attempt | undefined
+  readonly #onResult: (attempt: Attempt, error?: unknown) => void
+
+  constructor(transmission: Transmission, onResult: (attempt: Attempt, error?: unknown) => void) {
+    this.transmission = transmission
+    this.content = transmission.content
+    this.#onResult = onResult
+  }
+
+  get isInterrupted(): boolean {
+    return this.interruption !== undefined
+  }
+
+  /** Ask just before a change that has waited is sent. If it returns true, do not send. */
+  withdraws(): boolean {
+    this.isWithdrawn = this.isInterrupted
+    return this.isWithdrawn
+  }
+
+  resolve(): void {
+    this.#onResult(this)
+  }
+
+  reject(error: unknown): void {
+    this.#onResult(this, error)
+  }
 }
 
 /** The messages that the buses on one channel of a group with logs have under way. */
@@ -45,7 +76,7 @@ export class Attempts implements OwnWatcher {
   readonly #plain: SentMessages
   readonly #retained: SentMessages
   /** In the order of their transmission. */
-  readonly #open = new Set<Attempt>()
+  readonly #open = new LinkedList<Attempt>()
   readonly #unsent = new TuttiError('ERR_TUTTI_EXCLUDED', 'this member was separated before it had sent the message')
   readonly #unwatch: () => void
   #interruptedCount = 0
@@ -67,27 +98,10 @@ export class Attempts implements OwnWatcher {
   }
 
   send(transmission: Transmission): void {
-    const { content, isDurable } = transmission
-    const attempt: Attempt = {
-      content,
-      isOpen: true,
-      state: 'expected',
-      token: 0,
-      transmission,
-      outcome: undefined!,
-      isInterrupted: false,
-    }
-    let isWithdrawn = false
-    const sending = transmission.transmit(() => {
-      isWithdrawn = attempt.isInterrupted
-      return isWithdrawn
-    })
+    const attempt = new Attempt(transmission, this.#onResult)
+    transmission.transmit(transmission.isDurable ? this.#onceDurable(attempt) : attempt, attempt)
     this.#listOf(attempt).add(attempt)
     this.#open.add(attempt)
-    attempt.outcome = (isDurable ? this.#whenDurable(sending) : sending).then(
-      () => this.#onOutcome(attempt, isWithdrawn ? this.#unsent : undefined),
-      error => this.#onFailed(attempt, error),
-    )
   }
 
   /** Nobody waits for an offered message, but a lookup must not take it for another one. */
@@ -107,11 +121,13 @@ export class Attempts implements OwnWatcher {
 
   onStintEnded(sender: string, lastToken: number): void {
     const lookups = new Map([this.#plain, this.#retained].map(list => [list, list.endStint(lastToken)]))
-    const attempts = [...this.#open]
+    const attempts = this.#open.listWhile()
     if (attempts.length === 0) return
-    this.#open.clear()
     this.#interruptedCount = attempts.length
-    for (const attempt of attempts) attempt.isInterrupted = true
+    for (const attempt of attempts) {
+      this.#open.delete(attempt)
+      attempt.interruption = Promise.withResolvers()
+    }
     const { sends, crashTolerant } = this.#channel.messaging
     const contents = new Set(attempts.map(({ content }) => content))
     const retained = this.#retained
@@ -129,7 +145,7 @@ export class Attempts implements OwnWatcher {
   }
 
   async #conclude(attempts: readonly Attempt[], lookUp: (list: SentMessages) => Promise<boolean>): Promise<void> {
-    const errors = await Promise.all(attempts.map(({ outcome }) => outcome))
+    const errors = await Promise.all(attempts.map(({ interruption }) => interruption!.promise))
     const doubtful = new Set(attempts.filter((_, i) => isDoubt(errors[i])).map(attempt => this.#listOf(attempt)))
     const checked = new Set<SentMessages>()
     let cause: unknown
@@ -140,16 +156,23 @@ export class Attempts implements OwnWatcher {
       } catch (error) {
         cause = error
       }
+    // The calls settle after this loop. Otherwise the publisher would requeue the missing messages in parts.
     for (const [i, attempt] of attempts.entries()) {
       const [{ transmission }, error] = [attempt, errors[i]]
       const isChecked = isDoubt(error) && checked.has(this.#listOf(attempt))
-      if (error === undefined || (isChecked && attempt.state === 'arrived')) transmission.resolve()
+      if (error === undefined || (isChecked && attempt.state === 'arrived'))
+        queueMicrotask(() => transmission.resolve())
       else if (error === this.#unsent) transmission.onMissing()
       else if (isChecked || hasCode(error, 'ERR_TUTTI_EXCLUDED')) transmission.onMissing(notInLog())
-      else transmission.reject(isDoubt(error) ? notLookedUp(cause) : error)
+      else rejectSoon(transmission, isDoubt(error) ? notLookedUp(cause) : error)
     }
     this.#interruptedCount = 0
     this.#review()
+  }
+
+  readonly #onResult = (attempt: Attempt, error?: unknown): void => {
+    if (error === undefined) this.#onOutcome(attempt, attempt.isWithdrawn ? this.#unsent : undefined)
+    else void this.#onFailed(attempt, error)
   }
 
   /**
@@ -157,7 +180,7 @@ export class Attempts implements OwnWatcher {
    * that can confirm then show its fate. A send that was given up for a `cause` must not wait, because its caller is
    * what holds it up.
    */
-  async #onFailed(attempt: Attempt, error: unknown): Promise<unknown> {
+  async #onFailed(attempt: Attempt, error: unknown): Promise<void> {
     const { internals } = this.#channel.group
     const { context, crashTolerant } = this.#channel.messaging
     const hasEnded = (): boolean => attempt.isInterrupted || internals.lifecycle.isClosed
@@ -168,27 +191,24 @@ export class Attempts implements OwnWatcher {
     }
     if (hasEnded()) return this.#onOutcome(attempt, error)
     if (attempt.state !== 'arrived') return this.#onOutcome(attempt, notInLog())
-    return this.#whenDurable(Promise.resolve()).then(
-      () => this.#onOutcome(attempt, undefined),
-      later => this.#onOutcome(attempt, later),
-    )
+    const conclude = (later?: unknown): void => this.#onOutcome(attempt, later)
+    this.#onceDurable({ resolve: conclude, reject: conclude }).resolve(undefined)
   }
 
-  #onOutcome(attempt: Attempt, error: unknown): unknown {
+  #onOutcome(attempt: Attempt, error: unknown): void {
     // An exclusion can confirm a message that this member has not delivered. Otherwise such a message was obsolete.
     const mayArrive = error === undefined ? attempt.isInterrupted : isDoubt(error)
     if (attempt.state === 'expected' && !mayArrive) attempt.state = 'absent'
-    if (attempt.isInterrupted) return error
+    if (attempt.interruption !== undefined) return attempt.interruption.resolve(error)
     attempt.isOpen = false
     this.#open.delete(attempt)
     this.#listOf(attempt).prune()
     if (error === undefined) attempt.transmission.resolve()
     else attempt.transmission.reject(error)
-    return error
   }
 
-  #whenDurable(sending: Promise<unknown>): Promise<unknown> {
-    return this.#channel.messaging.crashTolerant!.durability.sends.add(sending, undefined)
+  #onceDurable(outcome: SendOutcome): SendOutcome {
+    return this.#channel.messaging.crashTolerant!.durability.sends.add(outcome)
   }
 
   #listOf({ content }: Attempt): SentMessages {

@@ -2,7 +2,7 @@ import { inspect } from 'node:util'
 import { TuttiError } from 'tutti'
 import { checkSignal, throwIfAborted } from '../../base/async.js'
 import { rejectUnknownOptions } from '../../base/unknown-options.js'
-import type { PublishMode } from './publisher.js'
+import type { PublishMode } from './pending-publish.js'
 import type { RequestOptions, RespondOptions } from './requests/types.js'
 import type { BusOptions, CallbackOptions, ClearOptions, PublishOptions } from './types.js'
 
@@ -16,7 +16,7 @@ const OVERFLOWS = ['wait', 'drop-oldest', 'latest']
 const ORDERS = ['total', 'causal', 'fifo'] as const
 
 /** Every combination, indexed by order and then by safety, so that publishing does not allocate one. */
-const DELIVERIES = ORDERS.map(order => [false, true].map((safe): PublishMode => ({ order, safe, durable: false })))
+const DELIVERIES = ORDERS.map(order => [false, true].map((safe): PublishMode => ({ order, safe })))
 
 export const TOTAL_AND_SAFE = DELIVERIES[0][1]
 

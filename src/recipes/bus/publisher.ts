@@ -1,43 +1,17 @@
-import { type Order, TuttiError, type View } from 'tutti'
-import { aborted, onAbort } from '../../base/async.js'
+import { TuttiError, type View } from 'tutti'
+import { aborted, NOTHING, onAbort } from '../../base/async.js'
 import { hasCode, isLost, needsLogs } from '../../base/errors.js'
 import { tooMany } from '../../group/state-mirror.js'
 import { Fifo } from '../../runtime/fifo.js'
-import type { RetainedValue, TopicChange } from '../../services/machines/topics.js'
+import { rejectSoon, type SendOutcome } from '../../runtime/send-outcome.js'
+import type { TopicChange } from '../../services/machines/topics.js'
 import type { Writer } from '../../services/msgpack/writer.js'
 import { watchOutages } from '../outages.js'
 import type { ReportFailure } from '../reporter.js'
-import type { Attempts } from './attempts.js'
+import type { Attempt } from './attempts.js'
+import { type Outgoing, PendingPublish, type PublicationHost, type PublishMode } from './pending-publish.js'
 import { QUEUE_BYTES_MAX, QueueRoom } from './queue-room.js'
 import type { Receiver } from './receiver.js'
-
-/** How a message is sent. */
-export interface PublishMode {
-  readonly order: Order
-  readonly safe: boolean
-  /** The publisher waits for the disks itself, even if the channel is exported. */
-  readonly durable: false
-}
-
-/** A message of the channel, or a change of the retained values. */
-export interface Outgoing {
-  readonly content: Uint8Array | TopicChange
-  readonly delivery: PublishMode
-  readonly durable: boolean | undefined
-  readonly queue: boolean
-  readonly lost: (() => unknown) | undefined
-  /** Gets the error of a queued message whose call has resolved. Otherwise the group does. */
-  readonly onLateFailure?: ((error: unknown) => unknown) | undefined
-  /** For a change: see `RetainedConflicts.watch`. The publisher sets this field and the next. */
-  findConflict?: (() => RetainedValue | undefined) | undefined
-  conflict?: RetainedValue | undefined
-}
-
-interface Queued {
-  readonly outgoing: Outgoing
-  readonly signal: AbortSignal | undefined
-  readonly sent: PromiseWithResolvers<unknown>
-}
 
 const SENT = Promise.resolve()
 
@@ -48,15 +22,15 @@ const QUEUED_WHILE_JOINING_MAX = 10_000
  * Sends the messages of a bus in call order. A retained message is a change to a replicated state, so it may have to
  * wait until the state is open, or be resent in the next view. Later messages queue behind it here.
  */
-export class TopicPublisher {
+export class TopicPublisher implements PublicationHost {
   readonly #report: ReportFailure
-  #queue = new Fifo<Queued>()
+  #queue = new Fifo<PendingPublish>()
   /** The messages that a lookup has not found. `flush` puts them in front of the queue. */
-  readonly #missing: Queued[] = []
+  readonly #missing: PendingPublish[] = []
   /** The last change to each topic, until that change has settled. */
-  readonly #lastChanges = new Map<string, Outgoing>()
-  /** Functions that resolve the pending calls with `queue` early, when the quorum is lost. */
-  readonly #waiting = new Set<() => void>()
+  readonly #lastChanges = new Map<string, PendingPublish>()
+  /** The pending calls with `queue` that resolve early if the quorum is lost. */
+  readonly #waiting = new Set<PendingPublish>()
   readonly #room = new QueueRoom()
   /** Ends the report to `waiting` that the room is full. */
   #fullReport: PromiseWithResolvers<void> | undefined
@@ -97,7 +71,7 @@ export class TopicPublisher {
   /** The fast path for a message that is not safe. Returns undefined if the message has to wait; use `send` then. */
   offer(message: Writer, delivery: PublishMode): Promise<void> | undefined {
     const bytes = message.view()
-    if (!this.#isIdle || !this.#prepareSend(bytes, delivery)) return undefined
+    if (!this.#isIdle() || !this.#prepareSend(bytes, delivery)) return undefined
     const { channel, attempts } = this.#receiver!
     if (!channel.offer(bytes, delivery)) return undefined
     attempts?.onOffered(message.sharedBytes())
@@ -109,52 +83,18 @@ export class TopicPublisher {
    * queue has room for it. Any later error is reported to the group.
    */
   send(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<void> {
-    this.#watchConflicts(outgoing)
-    return new Promise((resolve, reject) => {
-      // The signal must not withdraw the message of a call that has resolved.
-      const withdrawal = signal && new AbortController()
-      const sent = this.#sendOrRepeat(outgoing, withdrawal?.signal)
-      this.#calls++
-      let isOver = false
-      const end = (): void => {
-        isOver = true
-        detach()
-        this.#waiting.delete(end)
-        resolve()
-      }
-      const fail = (error: unknown): void => {
-        reject(error)
-        end()
-      }
-      const detach = onAbort(signal, () => {
-        fail(aborted(signal!))
-        withdrawal!.abort()
-      })
-      const onGranted = (hasWaited: boolean): void => {
-        if (isOver) return
-        const channel = this.#receiver?.channel
-        if (channel === undefined || channel.group.internals.reachesQuorum) return void this.#waiting.add(end)
-        // The room is free only because the member has closed, and is about to reject this message too.
-        if (hasWaited && channel.group.internals.lifecycle.isClosed) return
-        // Resolve in the next turn. Otherwise a loop of calls would starve the event loop, and the quorum would never
-        // return.
-        isOver = true
-        detach()
-        void channel.group.internals.nextTurn().then(resolve)
-      }
-      const claim = outgoing.delivery.safe && outgoing.queue ? { bytes: sizeOf(outgoing), onGranted } : undefined
-      const settle = (error?: unknown): void => {
-        this.#calls--
-        if (!isOver) (error === undefined ? end : fail)(error)
-        else if (error !== undefined && !withdrawal?.signal.aborted) this.#onLateFailure(outgoing, error)
-        if (claim !== undefined) this.#room.release(claim)
-        this.#reportIfFull()
-        this.flush()
-      }
-      sent.then(() => settle(), settle)
-      if (claim !== undefined) this.#room.claim(claim)
-      this.#reportIfFull()
-    })
+    const publication = new PendingPublish(this, outgoing, signal)
+    try {
+      this.#watchConflicts(publication)
+      this.#enqueue(publication)
+    } catch (error) {
+      publication.fail(error)
+      return publication.promise
+    }
+    this.#calls++
+    if (outgoing.delivery.safe && outgoing.queue) this.#claimRoom(publication)
+    this.#reportIfFull()
+    return publication.promise
   }
 
   /** Sends queued messages until one has to wait. */
@@ -165,17 +105,91 @@ export class TopicPublisher {
         if (next.signal?.aborted) throw aborted(next.signal)
         this.#checkDurable(next.outgoing)
         if (!this.#prepareTransmit(next.outgoing)) return
-        next.sent.resolve(this.#transmit(next.outgoing, next.signal))
+        this.#transmit(next)
       } catch (error) {
-        next.sent.reject(error)
+        rejectSoon(next, error)
       }
       this.#queue.shift()
     }
     this.#closeIfIdle()
   }
 
-  get #isIdle(): boolean {
-    return this.#queue.size === 0 && this.#missing.length === 0
+  // What the publications call
+
+  submit(publication: PendingPublish, outcome: SendOutcome, attempt?: Attempt): void {
+    const { content, delivery } = publication.outgoing
+    if (!(content instanceof Uint8Array)) return this.#submitChange(publication, content, outcome, attempt)
+    this.#receiver!.channel.post(content, delivery.order, delivery.safe, publication.signal, outcome)
+  }
+
+  onSent(publication: PendingPublish): void {
+    const isChange = !(publication.content instanceof Uint8Array)
+    // The result of a change comes through a promise, one microtask later. A message must not overtake it.
+    if (!isChange && this.#lastChanges.size > 0) this.#settleAfter(publication, NOTHING)
+    else if (this.#forgetChange(publication) && publication.conflict !== undefined) this.#onConflict(publication)
+    else this.#settle(publication)
+  }
+
+  onFailed(publication: PendingPublish, error: unknown): void {
+    const { outgoing } = publication
+    const isLast = this.#forgetChange(publication)
+    if (!isLost(error)) return this.#settle(publication, error)
+    if (outgoing.lost !== undefined) return this.#settleAfter(publication, outgoing.lost)
+    // The caller is still there to be told. So its message must neither arrive twice, nor be dropped in silence.
+    if (awaitsQuorum(outgoing) && (!isLast || hasCode(error, 'ERR_TUTTI_FATE_UNKNOWN')))
+      return this.#settle(publication, error)
+    if (!isLast || !outgoing.delivery.safe) return this.#settle(publication)
+    try {
+      this.#enqueue(publication)
+    } catch (refusal) {
+      this.#settle(publication, refusal)
+    }
+  }
+
+  onMissing(publication: PendingPublish, error: unknown): void {
+    const { lost, delivery } = publication.outgoing
+    if (error !== undefined && (lost !== undefined || !delivery.safe)) rejectSoon(publication, error)
+    else this.#missing.push(publication)
+  }
+
+  // The end of a call
+
+  #settle(publication: PendingPublish, error?: unknown): void {
+    const { outgoing, claim, signal } = publication
+    this.#calls--
+    if (publication.isOver) {
+      if (error !== undefined && !signal?.aborted) this.#onLateFailure(outgoing, error)
+    } else if (error === undefined) publication.end()
+    else publication.fail(error)
+    if (claim !== undefined) {
+      this.#waiting.delete(publication)
+      this.#room.release(claim)
+    }
+    this.#reportIfFull()
+    this.flush()
+  }
+
+  /** Settles the call as `act` does, which may be a function of the application. */
+  #settleAfter(publication: PendingPublish, act: () => unknown): void {
+    Promise.try(act).then(
+      () => this.#settle(publication),
+      error => this.#settle(publication, error),
+    )
+  }
+
+  #claimRoom(publication: PendingPublish): void {
+    const onGranted = (hasWaited: boolean): void => {
+      if (publication.isOver) return
+      const internals = this.#receiver?.channel.group.internals
+      if (internals === undefined || internals.reachesQuorum) return void this.#waiting.add(publication)
+      // The room is free only because the member has closed, and is about to reject this message too.
+      if (hasWaited && internals.lifecycle.isClosed) return
+      // Resolve in the next turn. Otherwise a loop of calls would starve the event loop, and the quorum would never
+      // return.
+      publication.end(internals.nextTurn())
+    }
+    publication.claim = { bytes: sizeOf(publication.outgoing), onGranted }
+    this.#room.claim(publication.claim)
   }
 
   #closeIfIdle(): void {
@@ -193,7 +207,8 @@ export class TopicPublisher {
   }
 
   #endWaits(): void {
-    for (const end of this.#waiting) end()
+    for (const publication of this.#waiting) publication.end()
+    this.#waiting.clear()
     this.#reportIfFull()
   }
 
@@ -211,53 +226,77 @@ export class TopicPublisher {
     }
   }
 
-  /** @throws TuttiError if the message is refused at once */
-  #sendOrRepeat(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<unknown> {
-    const { content, delivery, lost } = outgoing
-    const topic = content instanceof Uint8Array ? undefined : content[1]
-    const sent = this.#enqueue(outgoing, signal)
-    if (topic !== undefined) this.#lastChanges.set(topic, outgoing)
-    /** Returns false if the topic has changed again since, because resending would undo that change. */
-    const settle = (): boolean =>
-      topic === undefined || (this.#lastChanges.get(topic) === outgoing && this.#lastChanges.delete(topic))
-    const done = (): unknown =>
-      settle() && outgoing.conflict !== undefined ? this.#reportConflict(outgoing) : undefined
-    return sent.then(done, error => {
-      const isLast = settle()
-      if (!isLost(error)) throw error
-      if (lost !== undefined) return lost()
-      // The caller is still there to be told. So its message must neither arrive twice, nor be dropped in silence.
-      if (awaitsQuorum(outgoing) && (!isLast || hasCode(error, 'ERR_TUTTI_FATE_UNKNOWN'))) throw error
-      return isLast && delivery.safe ? this.#sendOrRepeat(outgoing, signal) : undefined
-    })
+  // Changes of retained values
+
+  /** Returns false if the topic has changed again since, because resending would undo that change. */
+  #forgetChange(publication: PendingPublish): boolean {
+    const { content } = publication
+    if (content instanceof Uint8Array) return true
+    return this.#lastChanges.get(content[1]) === publication && this.#lastChanges.delete(content[1])
   }
 
-  #watchConflicts(outgoing: Outgoing): void {
-    const { content } = outgoing
-    if (!(content instanceof Uint8Array)) outgoing.findConflict ??= this.#receiver?.conflicts.watch(content[1])
+  #watchConflicts(publication: PendingPublish): void {
+    const { content } = publication
+    if (!(content instanceof Uint8Array)) publication.findConflict ??= this.#receiver?.conflicts.watch(content[1])
   }
 
-  #reportConflict({ conflict, lost }: Outgoing): unknown {
+  #onConflict(publication: PendingPublish): void {
+    this.#settleAfter(publication, publication.outgoing.lost ?? (() => this.#warnOfConflict(publication)))
+  }
+
+  #warnOfConflict({ conflict }: PendingPublish): void {
     const { group, name } = this.#receiver!.channel
-    if (lost !== undefined || this.#warnedIn === group.view) return lost?.()
+    if (this.#warnedIn === group.view) return
     this.#warnedIn = group.view
     const problem = `the bus ${name} has dropped changes to retained values that this member made while it was cut off`
     const example = `Other members changed the same topics, such as ${conflict!.topic} by ${conflict!.from.name}`
-    return group.internals.warn(
+    group.internals.warn(
       'TUTTI_STATE_DISCARDED',
       `${problem}. ${example}. To handle such conflicts yourself, pass \`lost\` to \`publish\``,
     )
   }
 
-  #enqueue(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<unknown> {
+  #submitChange(
+    publication: PendingPublish,
+    change: TopicChange,
+    outcome: SendOutcome,
+    attempt: Attempt | undefined,
+  ): void {
+    const { outgoing, signal } = publication
+    this.#watchConflicts(publication)
+    const isObsolete = (): boolean => {
+      if (attempt?.withdraws()) return true
+      const conflict = publication.findConflict!()
+      // A call that is still waiting takes effect now, so its value is the newer one.
+      if (!awaitsQuorum(outgoing)) publication.conflict = conflict
+      return publication.conflict !== undefined
+    }
+    this.#receiver!.retention!.send(change, outgoing.delivery.safe, signal, isObsolete).then(
+      () => outcome.resolve(undefined),
+      error => outcome.reject(error),
+    )
+  }
+
+  // Sending in call order
+
+  /** @throws TuttiError if the message is refused at once */
+  #enqueue(publication: PendingPublish): void {
+    const { outgoing, content } = publication
     this.#checkDurable(outgoing)
-    if (this.#isIdle && this.#prepareTransmit(outgoing)) return this.#transmit(outgoing, signal)
+    if (this.#isIdle() && this.#prepareTransmit(outgoing)) this.#transmit(publication)
+    else this.#hold(publication)
+    if (!(content instanceof Uint8Array)) this.#lastChanges.set(content[1], publication)
+  }
+
+  #hold(publication: PendingPublish): void {
     const queuedMax = this.#receiver?.channel.group.internals.waitingSendsMax ?? QUEUED_WHILE_JOINING_MAX
     if (this.#queue.size + (this.#receiver?.attempts?.interruptedCount ?? 0) >= queuedMax) throw tooMany(queuedMax)
-    const sent = Promise.withResolvers<unknown>()
-    this.#queue.push({ outgoing, signal, sent })
-    onAbort(signal, () => this.flush())
-    return sent.promise
+    this.#queue.push(publication)
+    onAbort(publication.signal, () => this.flush())
+  }
+
+  #isIdle(): boolean {
+    return this.#queue.size === 0 && this.#missing.length === 0
   }
 
   #checkDurable({ durable }: Outgoing): void {
@@ -285,41 +324,10 @@ export class TopicPublisher {
     return retention.prepareSend()
   }
 
-  #transmit(outgoing: Outgoing, signal: AbortSignal | undefined): Promise<unknown> {
+  #transmit(publication: PendingPublish): void {
     const { attempts } = this.#receiver!
-    return attempts === undefined ? this.#submit(outgoing, signal) : this.#attempt(attempts, outgoing, signal)
-  }
-
-  #attempt(attempts: Attempts, outgoing: Outgoing, signal: AbortSignal | undefined): Promise<unknown> {
-    const { content, delivery, durable = delivery.safe, lost } = outgoing
-    const sent = Promise.withResolvers<unknown>()
-    attempts.send({
-      content,
-      // A change is delivered only once it is durable.
-      isDurable: durable && content instanceof Uint8Array,
-      transmit: withdraws => this.#submit(outgoing, signal, withdraws),
-      resolve: () => sent.resolve(undefined),
-      reject: sent.reject,
-      onMissing: error => {
-        if (error !== undefined && (lost !== undefined || !delivery.safe)) sent.reject(error)
-        else this.#missing.push({ outgoing, signal, sent })
-      },
-    })
-    return sent.promise
-  }
-
-  #submit(outgoing: Outgoing, signal: AbortSignal | undefined, withdraws?: () => boolean): Promise<unknown> {
-    const { content, delivery } = outgoing
-    const { channel, retention } = this.#receiver!
-    if (content instanceof Uint8Array) return channel.send(content, signal ? { ...delivery, signal } : delivery)
-    this.#watchConflicts(outgoing)
-    return retention!.send(content, delivery.safe, signal, () => {
-      if (withdraws?.()) return true
-      const conflict = outgoing.findConflict!()
-      // A call that is still waiting takes effect now, so its value is the newer one.
-      if (!awaitsQuorum(outgoing)) outgoing.conflict = conflict
-      return outgoing.conflict !== undefined
-    })
+    if (attempts === undefined) this.submit(publication, publication)
+    else attempts.send(publication)
   }
 }
 
