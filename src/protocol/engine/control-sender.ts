@@ -23,6 +23,7 @@ interface Encoded {
   readonly tag: number
   readonly nonce: number | null | undefined
   readonly view?: number | undefined
+  readonly routine?: boolean
   readonly packet: Uint8Array
 }
 
@@ -88,10 +89,10 @@ export class ControlSender {
   }
 
   /** Sends a probe of the view with that tag to an endpoint that may be closed. Its answer contains `nonce`. */
-  probe(to: Endpoint, tag: number, nonce?: number): void {
-    if (this.#lastProbe?.tag !== tag || this.#lastProbe.nonce !== nonce) {
-      const [packet] = this.#packets(tag, NO_RANK, { probe: { nonce } })
-      this.#lastProbe = { tag, nonce, packet }
+  probe(to: Endpoint, tag: number, nonce?: number, routine = false): void {
+    if (this.#lastProbe?.tag !== tag || this.#lastProbe.nonce !== nonce || this.#lastProbe.routine !== routine) {
+      const [packet] = this.#packets(tag, NO_RANK, { probe: { nonce, routine: routine || undefined } })
+      this.#lastProbe = { tag, nonce, routine, packet }
     }
     this.#outbox.probes.push({ to, bytes: this.#lastProbe.packet })
   }

@@ -94,7 +94,11 @@ export class MemberStatus {
     const { view, rank, topology, contacts, out } = current
     // If a member is silent, name only it: the others are waiting for it too.
     const core = view.members.slice(0, topology.coreSize)
-    const quiet = core.filter((_, each) => each !== rank && nowMs - contacts.receivedAtMs[each] >= QUIET_MS)
+    const isDue = (each: number): boolean =>
+      !contacts.clients?.isFellow(each) || out.received.of(each) !== out.window.last
+    const quiet = core.filter(
+      (_, each) => each !== rank && isDue(each) && nowMs - contacts.receivedAtMs[each] >= QUIET_MS,
+    )
     if (quiet.length > 0) return quiet.map(({ name }) => name)
     if (out.isWedged) return this.waitingFor('view-change', nowMs)
     return out.isDrained ? [] : out.received.lowest.map(each => view.members[each].name)

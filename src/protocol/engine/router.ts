@@ -163,6 +163,7 @@ export class Router {
     if (body.survey) return surveys.answer(body.survey, lengthOf(bytes, at), from, nowMs)
     if (body.surveyed) return surveys.onReport(body.surveyed, from)
     if (body.instruct) return instructions.onRequest(body.instruct, lengthOf(bytes, at), from, nowMs)
+    if (body.probe?.routine && isOurs) return
     if (body.probe) return sender.answer(body.probe, tag, incarnation, from, current?.view.tag)
     if (!isOurs && this.#foreignViews.has(tag)) return countDrop(counters, 'foreign')
     if (body.moved && !body.moved.address) {

@@ -2,6 +2,7 @@ import type { Endpoint } from '../../base/types.js'
 import { isSame } from '../../wire/endpoints.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { NEVER, type SignsOfLife } from '../membership/failure/failure-detector.js'
+import type { IdleClients } from './idle-clients.js'
 import { StuckReceiverDetector } from './stuck-receiver-detector.js'
 
 /** By rank: where each member of a view receives packets, and when this member last received something from it. */
@@ -12,9 +13,15 @@ export class Contacts implements SignsOfLife {
   readonly multicastAtMs: Float64Array
   readonly echoedAtMs: Float64Array
   readonly stuck: StuckReceiverDetector
+  readonly clients: IdleClients | undefined
 
   /** @param has  whether this member holds packet `seq` of `origin` */
-  constructor({ members }: AgreedView, has: (origin: number, seq: number) => boolean) {
+  constructor(
+    { members }: AgreedView,
+    clients: IdleClients | undefined,
+    has: (origin: number, seq: number) => boolean,
+  ) {
+    this.clients = clients
     this.endpoints = members.map(({ endpoint }) => endpoint)
     this.receivedAtMs = new Float64Array(members.length).fill(NEVER)
     this.multicastAtMs = this.receivedAtMs.slice()

@@ -68,12 +68,26 @@ export interface SignsOfLife {
     members(nowMs: number): Iterable<number>
     sinceMs(rank: number, nowMs: number): number | undefined
   }
+  /** Exists if idle clients send each other no heartbeats. */
+  readonly clients: ClientSigns | undefined
 }
+
+export interface ClientSigns {
+  /** The number of ranks before the clients. */
+  readonly servers: number
+  /** Whether this member is a client that gets the heartbeats of the other clients now. */
+  readonly isActive: boolean
+  /** Whether this member is a client, and that member is another one. */
+  isFellow(rank: number): boolean
+}
+
+/** @param isRoutine  only a refusal matters, so the member need not answer */
+export type Probe = (rank: number, isRoutine?: boolean) => void
 
 /** The extra time allowed for a member's silence that began at `fromMs`. */
 type ExtraTimeout = (rank: number, fromMs: number) => number
 
-/** The time in which this member watches a follower. */
+/** The time in which this member watches a member that sends it no heartbeats of its own accord. */
 interface Watch {
   /** Silence counts from here at the earliest. */
   sinceMs: number
@@ -88,7 +102,8 @@ interface Watch {
  * of RFC 6298. The idea to adapt the limit is from Hayashibara et al., "The phi accrual failure detector", 2004.
  *
  * Every member watches the core. A follower sends no heartbeats, so it is probed: always by the two members before it,
- * and by the core when there is a reason.
+ * and by the core when there is a reason. Idle clients may send heartbeats only to the servers. A client then watches
+ * its *fellows*, the other clients, only when there is a reason.
  *
  * Invariant: a suspicion ends with the first sign of life on the path that was silent.
  */
@@ -97,8 +112,10 @@ export class FailureDetector {
   readonly #self: number
   readonly #topology: Topology
   readonly #signs: SignsOfLife
-  /** By rank: the followers that this member watches. */
-  readonly #followers = new Map<number, Watch>()
+  /** By rank: the followers and fellows that this member watches. */
+  readonly #watches = new Map<number, Watch>()
+  /** The number of ranks in the ring of neighbours. Idle clients are outside it, and are dealt out among the servers. */
+  readonly #ringSize: number
   readonly #installedAtMs: number
   /** By rank: the last sign of life that has been evaluated. */
   readonly #seenAtMs: Float64Array
@@ -144,6 +161,7 @@ export class FailureDetector {
     this.refusedAtMs = new Float64Array(size).fill(NEVER)
     this.#self = self
     this.#signs = signs
+    this.#ringSize = signs.clients?.servers ?? size
     this.#seenAtMs = signs.receivedAtMs.slice()
     this.#answeredAtMs = signs.receivedAtMs.slice()
     this.#sinceMs = nowMs
@@ -155,7 +173,7 @@ export class FailureDetector {
     this.#isVerifying = new Array(size).fill(false)
     this.deadlineMs = size === 1 ? Number.POSITIVE_INFINITY : nowMs + NEIGHBOUR_MS
     for (let rank = self + 1; rank <= self + SUCCESSORS && rank < size; rank++) {
-      if (topology.isFollower(rank)) this.#followers.set(rank, { sinceMs: nowMs, untilMs: Number.POSITIVE_INFINITY })
+      if (topology.isFollower(rank)) this.#watches.set(rank, { sinceMs: nowMs, untilMs: Number.POSITIVE_INFINITY })
     }
   }
 
@@ -216,7 +234,7 @@ export class FailureDetector {
    * enough to confirm the suspicion.
    */
   onAccused(rank: number, nowMs: number): void {
-    this.watch(rank, nowMs, nowMs - this.#silenceMsMin / 2)
+    if (this.#topology.isFollower(rank)) this.watch(rank, nowMs, nowMs - this.#silenceMsMin / 2)
     // Every member may repeat the same accusation.
     if (nowMs < this.#recheckAtMs[rank]) return
     this.#recheckAtMs[rank] = nowMs + spacingMsOf(this.#topology.coreSize)
@@ -224,18 +242,23 @@ export class FailureDetector {
   }
 
   /**
-   * Watches a follower for some time, if this member belongs to the core.
+   * Watches a follower or a fellow for some time, if this member belongs to the core.
    * @param sinceMs  from when its silence counts
    */
   watch(rank: number, nowMs: number, sinceMs = nowMs): void {
-    if (!this.#topology.isFollower(rank) || this.#topology.isFollower(this.#self)) return
-    const watch = this.#followers.get(rank)
+    if (this.#isAlwaysWatched(rank) || this.#topology.isFollower(this.#self)) return
+    const watch = this.#watches.get(rank)
     const untilMs = nowMs + this.#silenceMsMin + WATCH_MS
     if (watch !== undefined) watch.untilMs = Math.max(watch.untilMs, untilMs)
     else {
-      this.#followers.set(rank, { sinceMs, untilMs })
+      this.#watches.set(rank, { sinceMs, untilMs })
       this.deadlineMs = nowMs
     }
+  }
+
+  /** Whether the member sends heartbeats to this one at all times. */
+  #isAlwaysWatched(rank: number): boolean {
+    return !this.#topology.isFollower(rank) && !this.#signs.clients?.isFellow(rank)
   }
 
   /** The member has answered a probe, and is in this view. */
@@ -264,25 +287,39 @@ export class FailureDetector {
   }
 
   /** Evaluates the signs of life, and probes silent members with `probe`. Returns whether the suspects have changed. */
-  updateSuspects(nowMs: number, probe: (rank: number) => void): boolean {
+  updateSuspects(nowMs: number, probe: Probe): boolean {
     if (!this.isDue(nowMs)) return false
     this.deadlineMs = Number.POSITIVE_INFINITY
     let hasChanged = false
     let unresponsive = 0
-    for (let rank = 0; rank < this.#topology.coreSize; rank++)
-      if (rank !== this.#self && this.isUnresponsive(rank, nowMs)) unresponsive++
+    for (let rank = 0; rank < this.#topology.coreSize; rank++) {
+      const isWatched = this.#isAlwaysWatched(rank) || this.#watches.has(rank)
+      if (rank !== this.#self && isWatched && this.isUnresponsive(rank, nowMs)) unresponsive++
+    }
     this.#spacingMs = spacingMsOf(unresponsive)
     const neighbour = this.#neighbour
     for (let rank = 0; rank < this.#topology.coreSize; rank++) {
-      if (rank !== this.#self && this.#check(rank, neighbour, nowMs, probe)) hasChanged = true
+      if (rank !== this.#self && this.#isAlwaysWatched(rank) && this.#check(rank, neighbour, nowMs, probe))
+        hasChanged = true
     }
-    if (!this.#topology.hasFollowers) return hasChanged
+    const { clients } = this.#signs
+    if (!this.#topology.hasFollowers && clients === undefined) return hasChanged
+    // An active client waits for its fellows. And once the servers are gone, nobody else would notice their failures.
+    const watchesFellows = clients !== undefined && (clients.isActive || this.#suspects.size > 0)
+    if (watchesFellows) this.#watchFellows(clients, nowMs)
     for (const rank of this.#signs.stuck.members(nowMs)) this.watch(rank, nowMs)
-    for (const [rank, { untilMs }] of this.#followers) {
-      if (nowMs >= untilMs && !this.#suspects.has(rank)) this.#followers.delete(rank)
+    for (const [rank, { untilMs }] of this.#watches) {
+      if (nowMs >= untilMs && !watchesFellows && !this.#suspects.has(rank)) this.#watches.delete(rank)
       else if (this.#check(rank, neighbour, nowMs, probe)) hasChanged = true
     }
     return hasChanged
+  }
+
+  #watchFellows(clients: ClientSigns, nowMs: number): void {
+    for (let rank = clients.servers; rank < this.#topology.size; rank++) {
+      if (clients.isFellow(rank) && !this.#watches.has(rank))
+        this.#watches.set(rank, { sinceMs: nowMs, untilMs: nowMs })
+    }
   }
 
   /** Whether the deadline has come, or is about to come for the probe of a neighbour that has sent something since. */
@@ -290,12 +327,13 @@ export class FailureDetector {
     const leftMs = this.deadlineMs - nowMs
     if (leftMs <= 0) return true
     if (leftMs > NEAR_MS || this.#suspects.size > 0 || this.#topology.hasFollowers) return false
-    const neighbour = this.#neighbour
-    return this.#signs.receivedAtMs[neighbour] !== this.#seenAtMs[neighbour]
+    for (let rank = this.#neighbour; rank < this.#topology.size; rank += this.#ringSize)
+      if (this.#signs.receivedAtMs[rank] !== this.#seenAtMs[rank]) return true
+    return false
   }
 
   /** Suspects, clears or probes one member. Returns whether the suspects have changed. */
-  #check(rank: number, neighbour: number, nowMs: number, probe: (rank: number) => void): boolean {
+  #check(rank: number, neighbour: number, nowMs: number, probe: Probe): boolean {
     this.#updateGapEstimate(rank)
     const wasSuspected = this.#suspects.has(rank)
     const silentFromMs = this.silentFromMs(rank)
@@ -309,7 +347,7 @@ export class FailureDetector {
       if (!wasSuspected) this.refusedAtMs[rank] = nowMs >= untilMs ? NEVER : nowMs
       this.#suspects.add(rank)
     } else if (this.#suspects.delete(rank)) this.clearedAtMs = nowMs
-    this.#probe(rank, rank === neighbour, nowMs - silentFromMs, nowMs, probe)
+    this.#probe(rank, rank % this.#ringSize === neighbour, nowMs - silentFromMs, nowMs, probe)
     if (!this.#suspects.has(rank)) this.deadlineMs = Math.min(this.deadlineMs, untilMs)
     // A sign of life must end the suspicion promptly, however far apart the probes are.
     else if (!this.#topology.isFollower(this.#self)) this.deadlineMs = Math.min(this.deadlineMs, nowMs + PROBE_MS)
@@ -317,10 +355,11 @@ export class FailureDetector {
   }
 
   /**
-   * When multicast last worked between `rank` and this member. A follower sends none, so its NACKs are used instead.
+   * When multicast last worked between `rank` and this member. A follower or a fellow may send none, so its NACKs
+   * are used instead.
    */
   #pathOpenAtMs(rank: number, nowMs: number): number {
-    if (!this.#topology.isFollower(rank)) return this.#signs.multicastAtMs[rank]
+    if (this.#isAlwaysWatched(rank)) return this.#signs.multicastAtMs[rank]
     return this.#signs.stuck.sinceMs(rank, nowMs) ?? nowMs
   }
 
@@ -328,7 +367,7 @@ export class FailureDetector {
   #updateGapEstimate(rank: number): void {
     const receivedAtMs = this.#signs.receivedAtMs[rank]
     if (receivedAtMs === this.#seenAtMs[rank]) return
-    const silenceMs = receivedAtMs - Math.max(this.#seenAtMs[rank], this.#sinceMs)
+    const silenceMs = receivedAtMs - Math.max(this.#seenAtMs[rank], this.#watchedFromMs(rank))
     // A longer silence was an outage. Counted in full, it would hide the next failure for as long.
     const gapMs = Math.min(silenceMs, this.#limitMs(rank))
     this.#seenAtMs[rank] = receivedAtMs
@@ -349,7 +388,11 @@ export class FailureDetector {
    * suspicion.
    */
   #countedFromMs(rank: number): number {
-    return this.#suspects.has(rank) ? NEVER : Math.max(this.#sinceMs, this.#followers.get(rank)?.sinceMs ?? NEVER)
+    return this.#suspects.has(rank) ? NEVER : this.#watchedFromMs(rank)
+  }
+
+  #watchedFromMs(rank: number): number {
+    return Math.max(this.#sinceMs, this.#watches.get(rank)?.sinceMs ?? NEVER)
   }
 
   /** When a silence that began at `fromMs` is too long. */
@@ -366,7 +409,7 @@ export class FailureDetector {
     return Math.max(this.#silenceMsMin, Math.min(usualMs, SILENCE_MS_MAX))
   }
 
-  #probe(rank: number, isNeighbour: boolean, silenceMs: number, nowMs: number, probe: (rank: number) => void): void {
+  #probe(rank: number, isNeighbour: boolean, silenceMs: number, nowMs: number, probe: Probe): void {
     const isVerifying = this.#isVerifying[rank]
     const isSuspected = this.#suspects.has(rank)
     const isOneOfMany = this.#topology.isFollower(this.#self) && !this.#topology.isFollower(rank) && !isNeighbour
@@ -376,18 +419,20 @@ export class FailureDetector {
       this.deadlineMs = Math.min(this.deadlineMs, dueMs)
       return
     }
-    probe(rank)
+    const isFirst = !isSuspected && silenceMs < 2 * NEIGHBOUR_MS
+    probe(rank, isFirst && !isVerifying && this.#signs.clients !== undefined)
     if (isOneOfMany) this.#probeAtMs[rank] = nowMs + (isSuspected ? PROBE_SUSPECTED_CORE_MS : PROBE_CORE_INTERVAL_MS)
     else if (isVerifying && !isSuspected) this.#probeAtMs[rank] = nowMs + VERIFY_PROBE_MS
-    // The first probe of a neighbour is routine and almost always answered, so the next timer can be late.
-    else this.#probeAtMs[rank] = nowMs + (!isSuspected && silenceMs < 2 * NEIGHBOUR_MS ? NEIGHBOUR_MS : PROBE_MS)
+    // The first probe of a neighbour is routine, and a sign of life almost always follows, so the next timer can be late.
+    else this.#probeAtMs[rank] = nowMs + (isFirst ? NEIGHBOUR_MS : PROBE_MS)
     this.#probeAtMs[rank] = Math.max(this.#probeAtMs[rank], nowMs + this.#spacingMs)
     this.deadlineMs = Math.min(this.deadlineMs, this.#probeAtMs[rank])
   }
 
-  /** The next member in the ring that is not suspected. */
+  /** The next member in the ring that is not suspected. Outside the ring, it is a rank that nobody has. */
   get #neighbour(): number {
-    const size = this.#seenAtMs.length
+    const size = this.#ringSize
+    if (this.#self >= size) return this.#topology.size
     for (let step = 1; step < size; step++) {
       const rank = (this.#self + step) % size
       if (!this.#suspects.has(rank)) return rank
