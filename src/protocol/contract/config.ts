@@ -20,6 +20,8 @@ export interface EngineConfig extends Pick<MembershipOptions, Passed>, Partial<P
   readonly receiveBufferBytes: number
   /** The port has no FFI. Default: false. */
   readonly usesDgram?: boolean
+  /** As in `NetworkPort`. Default: false. */
+  readonly sendsCopies?: boolean | undefined
   readonly windowBytesMax: number
   /** See ParkedBytes. Default: no limit. */
   readonly heldBytesMax?: number

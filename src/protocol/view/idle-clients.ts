@@ -29,8 +29,8 @@ export class IdleClients implements ClientSigns {
   #beats = 0
 
   /** Undefined if all members of the view send their heartbeats to all. */
-  static of(view: AgreedView, topology: Topology, self: number, hasPeers: boolean): IdleClients | undefined {
-    if (!hasPeers || topology.hasFollowers || !hasFeature(view, FEWER_PACKETS)) return undefined
+  static of(view: AgreedView, topology: Topology, self: number, sendsCopies: boolean): IdleClients | undefined {
+    if (!sendsCopies || topology.hasFollowers || !hasFeature(view, FEWER_PACKETS)) return undefined
     const servers = serversIn(view)
     const voters = view.members.filter(({ voter }) => voter).length
     return voters >= VOTERS_MIN && topology.size - servers > 1

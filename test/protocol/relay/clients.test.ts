@@ -9,7 +9,7 @@ import { clientNames, SERVER, SERVERS, Site } from './site.js'
 const SECRET = 'c2VjcmV0LW9mLXRoZS1maXJzdC1lbnZpcm9ubWVudC0x'
 const slow = { tags: 'slow' }
 
-/** Small views have heartbeats between clients, and in large ones the clients are followers. */
+/** Small views have heartbeats between active clients, and in large ones the clients are followers. */
 const SIZES = [4, 14]
 
 async function separated(count: number, site = new Site(), server: object = SERVER): Promise<Site> {

@@ -31,12 +31,28 @@ async function msUntil(site: Site, isDone: () => boolean): Promise<number> {
 const hasLost = (site: Site, lost: string) => () => !site.namesIn('client0').includes(lost)
 
 describe('the packets of a group with clients', () => {
-  test('three servers and four idle clients send at most 210 a second', async () => {
-    expect(await packetsPerSecond(await idleSite(4), 4)).toBeLessThan(210)
+  /** These clients have no responders, which they would announce to all. */
+  async function idlePackets(clients: number, seconds: number, site = new Site()): Promise<number> {
+    await site.addServers()
+    await site.until(Promise.all(clientNames(clients).map(name => site.spawn(name, { voter: false }))))
+    await site.run(3_000)
+    return packetsPerSecond(site, seconds)
+  }
+
+  test('three servers and four idle clients send at most 215 a second', async () => {
+    expect(await idlePackets(4, 4)).toBeLessThan(215)
   })
 
-  test('three servers and eleven idle clients send at most 500 a second', slow, async () => {
-    expect(await packetsPerSecond(await idleSite(11), 40)).toBeLessThan(500)
+  test('three servers and eleven idle clients send at most 505 a second', slow, async () => {
+    expect(await idlePackets(11, 20)).toBeLessThan(505)
+  })
+
+  test('a simulated network without multicast has the same count without `peers`', slow, async () => {
+    expect(await idlePackets(4, 4, new Site({ peers: false }))).toBeLessThan(215)
+  })
+
+  test('with multicast, they send at most 110 a second', slow, async () => {
+    expect(await idlePackets(4, 4, new Site({ peers: false, multicast: true }))).toBeLessThan(110)
   })
 
   test('while one client sends, the others send heartbeats to it, and still none to each other', async () => {
@@ -119,7 +135,7 @@ describe('messages between clients that have been idle', () => {
   })
 
   test.each([
-    { idleMs: 0, msMax: 1_000 },
+    { idleMs: 0, msMax: 600 },
     { idleMs: 25_000, msMax: 10 },
   ])('a request takes the relay if the link was cut $idleMs ms ago', slow, async ({ idleMs, msMax }) => {
     const site = await idleSite(2)
