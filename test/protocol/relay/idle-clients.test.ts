@@ -52,7 +52,7 @@ describe('the packets of a group with clients', () => {
   })
 
   test('with multicast, they send at most 110 a second', slow, async () => {
-    expect(await idlePackets(4, 4, new Site({ peers: false, multicast: true }))).toBeLessThan(110)
+    expect(await idlePackets(4, 3.9, new Site({ peers: false, multicast: true }))).toBeLessThan(110)
   })
 
   test('while one client sends, the others send heartbeats to it, and still none to each other', async () => {
@@ -140,7 +140,7 @@ describe('messages between clients that have been idle', () => {
   ])('a request takes the relay if the link was cut $idleMs ms ago', slow, async ({ idleMs, msMax }) => {
     const site = await idleSite(2)
     await requestMs(site)
-    await site.run(3_000)
+    await site.run(4_000)
     site.separate(site.clients)
     await site.run(idleMs)
     expect(await requestMs(site)).toBeLessThan(msMax)
