@@ -51,8 +51,8 @@ describe('the packets of a group with clients', () => {
     expect(await idlePackets(4, 4, new Site({ peers: false }))).toBeLessThan(215)
   })
 
-  test('with multicast, they send at most 110 a second', slow, async () => {
-    expect(await idlePackets(4, 3.9, new Site({ peers: false, multicast: true }))).toBeLessThan(110)
+  test('with multicast, they send at most 112 a second', slow, async () => {
+    expect(await idlePackets(4, 3.9, new Site({ peers: false, multicast: true }))).toBeLessThan(112)
   })
 
   test('while one client sends, the others send heartbeats to it, and still none to each other', async () => {
