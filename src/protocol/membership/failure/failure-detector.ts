@@ -82,7 +82,7 @@ export interface ClientSigns {
 }
 
 /** @param isRoutine  only a refusal matters, so the member need not answer */
-export type Probe = (rank: number, isRoutine?: boolean) => void
+export type SendProbe = (rank: number, isRoutine?: boolean) => void
 
 /** The extra time allowed for a member's silence that began at `fromMs`. */
 type ExtraTimeout = (rank: number, fromMs: number) => number
@@ -114,7 +114,7 @@ export class FailureDetector {
   readonly #signs: SignsOfLife
   /** By rank: the followers and fellows that this member watches. */
   readonly #watches = new Map<number, Watch>()
-  /** The number of ranks in the ring of neighbours. Idle clients are outside it, and are dealt out among the servers. */
+  /** The number of ranks in the ring of neighbours. Idle clients are outside it: the servers share them. */
   readonly #ringSize: number
   readonly #installedAtMs: number
   /** By rank: the last sign of life that has been evaluated. */
@@ -287,7 +287,7 @@ export class FailureDetector {
   }
 
   /** Evaluates the signs of life, and probes silent members with `probe`. Returns whether the suspects have changed. */
-  updateSuspects(nowMs: number, probe: Probe): boolean {
+  updateSuspects(nowMs: number, probe: SendProbe): boolean {
     if (!this.isDue(nowMs)) return false
     this.deadlineMs = Number.POSITIVE_INFINITY
     let hasChanged = false
@@ -333,7 +333,7 @@ export class FailureDetector {
   }
 
   /** Suspects, clears or probes one member. Returns whether the suspects have changed. */
-  #check(rank: number, neighbour: number, nowMs: number, probe: Probe): boolean {
+  #check(rank: number, neighbour: number, nowMs: number, probe: SendProbe): boolean {
     this.#updateGapEstimate(rank)
     const wasSuspected = this.#suspects.has(rank)
     const silentFromMs = this.silentFromMs(rank)
@@ -409,7 +409,7 @@ export class FailureDetector {
     return Math.max(this.#silenceMsMin, Math.min(usualMs, SILENCE_MS_MAX))
   }
 
-  #probe(rank: number, isNeighbour: boolean, silenceMs: number, nowMs: number, probe: Probe): void {
+  #probe(rank: number, isNeighbour: boolean, silenceMs: number, nowMs: number, probe: SendProbe): void {
     const isVerifying = this.#isVerifying[rank]
     const isSuspected = this.#suspects.has(rank)
     const isOneOfMany = this.#topology.isFollower(this.#self) && !this.#topology.isFollower(rank) && !isNeighbour
@@ -423,7 +423,7 @@ export class FailureDetector {
     probe(rank, isFirst && !isVerifying && this.#signs.clients !== undefined)
     if (isOneOfMany) this.#probeAtMs[rank] = nowMs + (isSuspected ? PROBE_SUSPECTED_CORE_MS : PROBE_CORE_INTERVAL_MS)
     else if (isVerifying && !isSuspected) this.#probeAtMs[rank] = nowMs + VERIFY_PROBE_MS
-    // The first probe of a neighbour is routine, and a sign of life almost always follows, so the next timer can be late.
+    // The first probe of a neighbour is routine and a sign of life usually follows, so the next timer can be late.
     else this.#probeAtMs[rank] = nowMs + (isFirst ? NEIGHBOUR_MS : PROBE_MS)
     this.#probeAtMs[rank] = Math.max(this.#probeAtMs[rank], nowMs + this.#spacingMs)
     this.deadlineMs = Math.min(this.deadlineMs, this.#probeAtMs[rank])
