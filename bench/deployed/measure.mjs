@@ -1,6 +1,5 @@
 // A feed as docs/operations/production.md deploys it, beside JetStream with the same guarantees.
 import { chownSync } from 'node:fs'
-import { setTimeout as delay } from 'node:timers/promises'
 import { whyNoNamespaces } from '../../build/bench/harness/namespaces/availability.js'
 import { measureShuffled } from '../../build/bench/harness/shuffled.js'
 import { asNobodyIn, NOBODY } from '../harness/nobody.mjs'
@@ -18,7 +17,7 @@ export const SETTINGS = {
   warmUpSeconds: 20,
 }
 
-export const SMOKE = { pacedSeconds: 0.2, seconds: 0.1, warmUpSeconds: 0 }
+export const SMOKE = { inFlight: 20, pacedSeconds: 0.2, seconds: 0.1, warmUpSeconds: 0 }
 
 export const columnsOf = ({ perSecond, messageBytes, smallBytes }) => ({
   p50Ms: `${perSecond.toLocaleString('en-US')} messages/s: p50, ms`,
@@ -40,8 +39,6 @@ export const deployedTutti = ({ build, isMulticast = false, isOrdinaryUser = fal
 const SMALL_BUFFERS = new URL('../harness/small-buffers.mjs', import.meta.url)
 /** The floods of a warm-up are short, because each one corrects the number of messages in the next. */
 const WARM_UP_FLOOD_SECONDS = 1
-/** Lets the members handle the timers that expired while they were stopped, and renew their leases. */
-const WAKE_UP_MS = 500
 
 /**
  * Measures the rows in turns until the caller stops, and yields a list of `[label, figures]` for each round. A row has
@@ -83,38 +80,20 @@ class Deployment extends Feed {
     return super.start({ launcher: [...asNobodyIn(this.dir), `NODE_OPTIONS=--import=${SMALL_BUFFERS}`] })
   }
 
-  warmUp(load) {
-    const seconds = Math.min(load.seconds, WARM_UP_FLOOD_SECONDS)
-    return this.#takeTurn(async () => {
-      const endMs = performance.now() + 1_000 * load.warmUpSeconds
-      do await this.#bulk({ ...load, seconds })
-      while (performance.now() < endMs)
-      await this.pace({ ...load, seconds: load.pacedSeconds })
-    })
+  async warmUp(load) {
+    const endMs = performance.now() + 1_000 * load.warmUpSeconds
+    do await this.#bulk({ ...load, seconds: Math.min(load.seconds, WARM_UP_FLOOD_SECONDS) })
+    while (performance.now() < endMs)
+    await this.pace({ ...load, seconds: load.pacedSeconds })
   }
 
-  measure(load) {
-    return this.#takeTurn(async () => ({
-      ...(await this.pace({ ...load, seconds: load.pacedSeconds })),
-      ...(await this.#bulk(load)),
-    }))
+  async measure(load) {
+    const paced = await this.pace({ ...load, seconds: load.pacedSeconds })
+    return { ...paced, ...(await this.#bulk(load)) }
   }
 
   async #bulk(load) {
     const small = load.smallBytes && { smallPerSecond: await this.flood({ ...load, messageBytes: load.smallBytes }) }
     return { ...small, perSecond: await this.flood(load), pastPerSecond: await this.catchUp() }
-  }
-
-  /**
-   * The heartbeats of idle members would take CPU time from the system that is being measured, so tutti's processes
-   * are stopped between their turns. JetStream's keep running: they are quiet, and would elect new leaders.
-   */
-  async #takeTurn(work) {
-    const stopped = this.system.library === 'tutti' ? this.processes : []
-    for (const each of stopped) each.signal('SIGCONT')
-    await delay(WAKE_UP_MS)
-    const result = await work()
-    for (const each of stopped) each.signal('SIGSTOP')
-    return result
   }
 }

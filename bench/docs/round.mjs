@@ -10,7 +10,7 @@ async function* singleRound() {
 }
 
 let done = 0
-for await (const rows of section.warmRounds?.(settings) ?? singleRound()) {
+for await (const rows of section.warmRounds?.(settings, rounds) ?? singleRound()) {
   await new Promise(resolve => process.send(rows, resolve))
   if (++done === rounds) break
 }

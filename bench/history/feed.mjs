@@ -5,8 +5,6 @@ import { SERVER_NAMES, Testbed } from './testbed.mjs'
 
 /** The default of `tutti serve`. */
 const KEEP_BYTES = 1 << 30
-/** A guess for the first flood with a size of message. */
-const FIRST_PER_SECOND = 500
 
 /**
  * Three servers, a publisher and consumers that can resume, each on a host of its own. Each measurement has new
@@ -42,7 +40,7 @@ export class Feed extends Testbed {
   /** Publishes as fast as the servers confirm. Returns the rate until every consumer has the last message. */
   async flood({ seconds, messageBytes, inFlight }) {
     // `catchUp` begins after the first message.
-    const count = 1 + Math.ceil(seconds * (this.#perSecond.get(messageBytes) ?? FIRST_PER_SECOND))
+    const count = 1 + Math.max(inFlight, Math.ceil(seconds * (this.#perSecond.get(messageBytes) ?? 0)))
     const range = await this.#subscribeToNext(count, messageBytes)
     const beginMs = performance.now()
     const [[marks]] = await Promise.all([

@@ -6,7 +6,18 @@ import { has } from '../../bench/peers/packages.mjs'
 import { rowsOf } from './bench-rows.js'
 
 const hasHosts = whyNoNamespaces() === undefined
-const SHORT = ['--consumers', '1', '--paced-seconds', '0.2', '--seconds', '0.1', '--warm-up-seconds', '0.01']
+const SHORT = [
+  '--consumers',
+  '1',
+  '--in-flight',
+  '20',
+  '--paced-seconds',
+  '0.2',
+  '--seconds',
+  '0.1',
+  '--warm-up-seconds',
+  '0.01',
+]
 
 for (const [system, label, isInstalled] of [
   ['tutti', 'tutti', true],
