@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { ReplicatedMap } from 'tutti/map'
-import { costOf, range, threadMicros, times } from '../cost.mjs'
+import { costOf, threadMicros, times } from '../cost.mjs'
 import { fillMap } from '../data.mjs'
 
 const BYZANTINE_MEMBERS = 4
@@ -72,11 +72,15 @@ export const LARGE_STATES = [
     async measure(bed, objects) {
       const [group] = await bed.servers(1, { hasLog: true })
       const replica = await group.replicate('stock', {
-        initial: () => new Map(range(objects).map(i => [`key/${i}`, { stock: i }])),
-        apply: (items, stock) => items.set('key/0', { stock }),
+        initial: () => new Map(),
+        apply(items, { count, stock }) {
+          for (let i = 0; i < count; i++) items.set(`key/${i}`, { stock: stock + i })
+        },
       })
+      // An initial value of this size would not fit into a message.
+      await replica.send({ count: objects, stock: 0 })
       // Without a change, a checkpoint would have nothing to encode.
-      return costOf(i => replica.send(i).then(() => group.checkpoint()))
+      return costOf(stock => replica.send({ count: 1, stock }).then(() => group.checkpoint()))
     },
   },
 ]
