@@ -2,8 +2,9 @@ import { runScale, SCALE_SIZES } from '../../../build/bench/workloads/scale.js'
 
 export default {
   isSimulated: true,
-  roundSeconds: 1_800,
-  settings: { sizes: SCALE_SIZES, votersMax: 7 },
+  roundSeconds: 300,
+  // A thousand members would take most of half an hour.
+  settings: { sizes: SCALE_SIZES.filter(members => members < 1_000), votersMax: 7 },
   smoke: { sizes: [10] },
   columns: {
     startMs: 'start, ms',
@@ -16,7 +17,7 @@ export default {
   },
   method:
     () => `The figures come from one seed. Time is simulated, so more rounds or another machine would give exactly the
-    same figures; another seed would not.`,
+    same figures; another seed would not. \`tutti bench scale\` also runs 1,000 members.`,
   async *round(settings) {
     for (const { members, votersMax, lossless, lossy, idleBytesPerSecond, ...figures } of await runScale(settings)) {
       const rates = { lossless: lossless.messagesPerSecond, lossy: lossy.messagesPerSecond }
