@@ -421,6 +421,7 @@ export class TopicBus<
   }
 
   #listen(topic: string, subscriber: SizedSubscriber): () => void {
+    this.#receiver?.onSubscriber()
     return this.#routes.addSubscriber(topic, bound(subscriber))
   }
 

@@ -26,6 +26,8 @@ export interface EventQueueOutlet extends ListenerOutlet {
   emitMessage(message: Message<'message'> | Message<'told'>): void
   /** See `UnreadMonitor.onBehind`. */
   onBehind(loop: Reader): void
+  /** `isRead` may be about to become true. */
+  onReader(): void
   now(): number
 }
 
@@ -42,6 +44,8 @@ export interface EventQueueOutlet extends ListenerOutlet {
 export class EventQueue {
   /** Only a channel with `receive: false` has one. */
   discarder: Discarder | null = null
+  /** A bus listens all the time. This says whether its listeners have anybody to pass a message to. */
+  hasAudience: (() => boolean) | null = null
   readonly #outlet: EventQueueOutlet
   readonly #buffer: EventBuffer
   readonly #firstView: FirstView
@@ -95,6 +99,7 @@ export class EventQueue {
 
   onListenerAdded(name: string | symbol): void {
     this.#wait.onListenerAdded(name)
+    if (name === 'message' || name === 'batch') this.#outlet.onReader()
     if (this.#reader === 'nobody' && this.#wait.hasHadListener) this.#passTo('listeners')
   }
 
@@ -115,6 +120,7 @@ export class EventQueue {
       if (this.#reader === 'loop' || this.#reader === 'pause')
         throw optionError('the group has an iterator already. Only one loop at a time can iterate over it')
       this.#passTo('loop', loop)
+      this.#outlet.onReader()
       if (this.#buffer.hasMessages) this.#outlet.onBehind(loop)
     },
     detach: () => {
@@ -290,6 +296,7 @@ export class EventQueue {
    */
   tap(tap: Tap): () => void {
     this.#taps = [...this.#taps, tap]
+    this.#outlet.onReader()
     feed([tap], this.#buffer.slice())
     this.onListenerAdded(this.#wait.policy === 'keep' ? 'view' : 'message')
     return () => {
@@ -326,6 +333,12 @@ export class EventQueue {
   /** The loop that iterates over the events, if any. */
   get loop(): Reader | undefined {
     return this.#loop
+  }
+
+  /** Whether anybody takes the messages as soon as they are delivered. */
+  get isRead(): boolean {
+    const { takesBatches, takesMessages } = this.#outlet
+    return this.#loop !== undefined || this.hasTaps || takesBatches || (takesMessages && (this.hasAudience?.() ?? true))
   }
 
   get hasReader(): boolean {

@@ -3,7 +3,8 @@ import type { Delivery } from '../base/delivery.js'
 import { TuttiError } from '../base/errors.js'
 import { countDrop } from '../protocol/contract/counters.js'
 import { windowOf } from '../protocol/multicast/flow-control.js'
-import { channelTag, classOfChannel, TAG_BYTES, tagOfClass } from '../wire/channel-tags.js'
+import { CHANGES_TAG, channelTag, classOfChannel, TAG_BYTES, tagOfClass } from '../wire/channel-tags.js'
+import { DURABLE_CLASS } from '../wire/order.js'
 import type { AgreedView } from '../wire/view-codec.js'
 import type { MemberContext } from './context.js'
 import type { SendManager } from './send-manager.js'
@@ -30,12 +31,16 @@ export class ServiceChannel {
   readonly tag: number
   readonly readAhead: ReadAhead
   readonly #class: number
+  /** Of its multicasts in a group with logs. */
+  readonly #loggedClass: number
   readonly #context: MemberContext
   readonly #sends: SendManager
 
   constructor(name: string, context: MemberContext, sends: SendManager, readAhead: ReadAhead) {
     this.tag = channelTag(name)
     this.#class = classOfChannel(this.tag)
+    const isDurable = this.tag === CHANGES_TAG && context.engine.crashTolerant !== undefined
+    this.#loggedClass = classOf('total', true) + (isDurable ? DURABLE_CLASS : 0)
     this.#context = context
     this.#sends = sends
     this.readAhead = readAhead
@@ -64,7 +69,7 @@ export class ServiceChannel {
     try {
       lifecycle.checkOpen()
       throwIfAborted(signal)
-      const messageClass = this.#class + classOf('total', safe || engine.isLogged)
+      const messageClass = this.#class + (engine.isLogged ? this.#loggedClass : classOf('total', safe))
       this.#sends.toGroup.enqueue(bytesOf(data, this.payloadBytesMax), messageClass, signal, traffic, 0, outcome)
     } catch (error) {
       rejectSoon(outcome, error)

@@ -24,6 +24,8 @@ export const PARITY = 4
 export const BODY_CHECKED = 1
 /** DATA: the messages of the packet are safe, so they are delivered once every member holds them. */
 export const SAFE = 2
+/** DATA: the messages of the packet are of one channel, and their sender waits until all of them are durable. */
+export const DURABLE = 4
 /**
  * DATA and TELL: the tag of a channel precedes the messages of the packet, which belong to it up to the first switch.
  */

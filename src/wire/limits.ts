@@ -43,3 +43,6 @@ export const SERVERS_MAX = 64
 
 /** The members on one host take their ports from a range of this size. */
 export const PORTS_PER_HOST = 16
+
+/** The most channels for which one member is lazy: docs/internals/majority.md. */
+export const LAZY_CHANNELS_MAX = 64

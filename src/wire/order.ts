@@ -21,6 +21,7 @@ export const ORDER_RUNS = 0xff
  * the flags that the message's packet has in its header. The bits above are the tag of a channel (channel-tags.ts).
  */
 export const SAFE_CLASS = 0x200
+export const DURABLE_CLASS = 0x400
 export const CHANNEL_CLASS = 0x800
 
 export const orderOfClass = (messageClass: number): number => messageClass & 0xff

@@ -162,6 +162,10 @@ export class Packer {
     this.#bytes[this.packetAt + 27] |= flags
   }
 
+  clearFlags(flags: number): void {
+    this.#bytes[this.packetAt + 27] &= ~flags
+  }
+
   /** Reserves `bytes` at the beginning of the open packet's body, before its messages. Returns their offset. */
   reserve(bytes: number): number {
     const at = this.#at

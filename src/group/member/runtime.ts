@@ -260,6 +260,7 @@ export class MemberRuntime implements Messaging {
       transferListener: this.#transferListener(),
       request: (id, request) => channels.listenersOf(id)?.emitRequest(request) ?? false,
       stream: (id, stream) => context.driver.scope.run(() => channels.listenersOf(id)?.emitStream(stream) ?? false),
+      isRead: tag => channels.queues.get(tag)?.isRead ?? false,
       refuse: refusal => this.leaving.refuse(refusal),
       onNeighboursKnown: () => {
         this.#joining.review()

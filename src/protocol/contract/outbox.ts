@@ -14,6 +14,9 @@ export interface PendingVote {
   readonly act: () => void
 }
 
+/** One member, several, or the whole group (null). */
+export type Destination = Endpoint | readonly Endpoint[] | null
+
 /** A packet or a train of packets that waits to be sent. */
 export interface OutgoingDatagram {
   /** Null is the whole group. */

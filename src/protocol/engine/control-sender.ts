@@ -8,7 +8,7 @@ import { nameCheckFor, withNameCheck } from '../../wire/group-name.js'
 import { CONTROL, groupTagOf, HEADER_BYTES, kindOf, NO_RANK, OK, validateHeader, viewTagOf } from '../../wire/header.js'
 import { controlBytesOf } from '../../wire/limits.js'
 import type { EngineConfig } from '../contract/config.js'
-import type { Outbox } from '../contract/outbox.js'
+import type { Destination, Outbox } from '../contract/outbox.js'
 
 /** A probe is short, and so is every answer to one. */
 const PROBE_BYTES_MAX = 64
@@ -61,11 +61,13 @@ export class ControlSender {
    * @param viewTag  tag of the view or stream that the frame belongs to, or 0
    * @param rank  this member's rank in that view
    */
-  send(to: Endpoint | null, viewTag: number, rank: number, body: ControlBody): void {
+  send(destination: Destination, viewTag: number, rank: number, body: ControlBody): void {
     const packets = this.#packets(viewTag, rank, body)
     const limited = this.#limited
-    if (limited && body[limited.kind] && to !== null && !this.#spend(to, limited.bytes, packets)) return
-    for (const packet of packets) this.#outbox.sendFrame(to, packet)
+    for (const to of destination === null || 'port' in destination ? [destination] : destination) {
+      if (limited && body[limited.kind] && to !== null && !this.#spend(to, limited.bytes, packets)) continue
+      for (const packet of packets) this.#outbox.sendFrame(to, packet)
+    }
   }
 
   /**

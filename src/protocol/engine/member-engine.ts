@@ -20,14 +20,14 @@ type Inputs = 'receive' | 'submit' | 'progress' | 'consume' | 'onMoved' | 'resiz
 type FailureDetection = 'onPortClosed' | 'onResumed' | 'probe' | 'slowSequencer'
 type ViewChanges =
   'handOverJoiners' | 'reform' | 'onStateReceived' | 'reviewVotes' | 'carriedOver' | 'formerMembers' | 'standing'
-type Streams =
-  'announceStored' | 'announceResponders' | 'lagsMs' | 'waitReasonOf' | 'unreadBytesAt' | 'slowTold' | 'dropPending'
+type Disks = 'announceStored' | 'confirmationsIn'
+type Streams = 'announceResponders' | 'lagsMs' | 'waitReasonOf' | 'unreadBytesAt' | 'slowTold' | 'dropPending'
 type Parking = 'parked' | 'park' | 'unpark'
 
 /** What the runtime and the services use of `Engine`, and a Byzantine engine lacks as a whole. */
 export type CrashTolerantPart = Pick<
   Engine,
-  'endShortTurn' | 'admitRelayed' | FailureDetection | ViewChanges | Streams | Parking
+  'endShortTurn' | 'admitRelayed' | FailureDetection | ViewChanges | Disks | Streams | Parking
 >
 
 /** What the runtime drives: the crash-tolerant `Engine`, which documents each part, or the Byzantine one. */

@@ -25,6 +25,7 @@ const ROUTINE_FRAMES = new Set<tutti.Control['body']>([
   'ack',
   'lag',
   'stored',
+  'confirm',
   'announce',
   'beat',
   'probe',

@@ -30,6 +30,9 @@ export class TotalOrder implements OrderClass {
   waiting = 0
   /** Number of packets that the close of the view had to order, because no run named them. */
   orderedAtClose = 0
+  /** So many packets at the beginning of this order are known to be committed, each with its place. */
+  committed = 0
+  #delivered = 0
   readonly #effects: TotalEffects
   /** The packets that wait, by rank. */
   readonly queues: (PacketQueue | undefined)[]
@@ -96,9 +99,12 @@ export class TotalOrder implements OrderClass {
    * without those beyond the cut, so that the indices have no gap. The other packets follow, by rank.
    */
   close(): void {
+    const { committed } = this
     for (const { rank, last, placedBy } of this.#runs.slice(this.#head)) this.#deliver(rank, last, placedBy)
     this.orderedAtClose = this.waiting
     for (const rank of this.queues.keys()) this.#deliver(rank, null, 0)
+    // These packets are safe only at the members that know the cut.
+    this.committed = committed
   }
 
   /**
@@ -109,9 +115,13 @@ export class TotalOrder implements OrderClass {
     while (queue !== undefined && queue.length > 0) {
       const { first, isFirstSafe } = queue
       if (last !== null && distance(first, last) > 0) break
-      if (isFirstSafe && !this.#isSafe(rank, first, placedBy)) return false
+      if (isFirstSafe && this.#delivered >= this.committed) {
+        if (!this.#isSafe(rank, first, placedBy)) return false
+        this.committed = this.#delivered + 1
+      }
       queue.shift()
       this.waiting--
+      this.#delivered++
       this.#last[rank] = first
       this.#effects.deliver(rank, first, isFirstSafe)
     }

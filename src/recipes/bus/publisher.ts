@@ -119,7 +119,7 @@ export class TopicPublisher implements PublicationHost {
   submit(publication: PendingPublish, outcome: SendOutcome, attempt?: Attempt): void {
     const { content, delivery } = publication.outgoing
     if (!(content instanceof Uint8Array)) return this.#submitChange(publication, content, outcome, attempt)
-    this.#receiver!.channel.post(content, delivery.order, delivery.safe, publication.signal, outcome)
+    this.#receiver!.channel.post(content, delivery, publication.isDurable, publication.signal, outcome)
   }
 
   onSent(publication: PendingPublish): void {

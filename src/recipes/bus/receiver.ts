@@ -93,6 +93,9 @@ export class Receiver {
     })
     channel.on('view', (view, change) => this.#onView(view, change))
     channel.on('message', message => this.#receive(message))
+    channel.events.hasAudience = () =>
+      channel.listenerCount('message') > 1 ||
+      this.#audiences.some(({ routes, subscriptions }) => routes.hasSubscribers || subscriptions.size > 0)
     this.#stopListening = listenTo(channel.group, 'left', this.#onLeft)
     this.#forgetReaders = channel.group.internals.readers.add(() => this.#subscriptions)
   }
@@ -108,7 +111,13 @@ export class Receiver {
 
   join(audience: Audience): void {
     this.#audiences = [...this.#audiences, audience]
+    if (audience.routes.hasSubscribers) this.onSubscriber()
     for (const subscription of audience.subscriptions) this.start(subscription)
+  }
+
+  /** The bus has a new subscriber, or a new subscription without `from`. */
+  onSubscriber(): void {
+    this.channel.outlet.onReader()
   }
 
   leave(audience: Audience): void {
@@ -125,6 +134,7 @@ export class Receiver {
   /** Gives the subscription the values that were retained before the current position in the channel. */
   start(subscription: TopicSubscription, since = this.#readCount): void {
     if (this.#hasLeft && this.#resume === undefined) return subscription.end()
+    this.onSubscriber()
     // The application has yet to learn of the gap, so this subscription seems to have begun before it.
     if (this.#isMissedDue) subscription.awaitRetained()
     if (this.#unsearched.size === 0) queueMicrotask(() => this.#review())

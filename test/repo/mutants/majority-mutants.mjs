@@ -31,8 +31,8 @@ export const majorityMutants = [
   {
     name: 'never asks for a lost acknowledgement (M1)',
     file: 'src/protocol/view/majority/commits.ts',
-    find: 'if (this.#timing.asks) {',
-    replace: 'if (false) {',
+    find: 'if (isSafeWaiting && this.#timer.poll(nowMs))',
+    replace: 'if (false)',
     tests: ['test/protocol/majority/rules.test.ts'],
   },
   {

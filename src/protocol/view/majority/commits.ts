@@ -1,12 +1,16 @@
 import type { Endpoint } from '../../../base/types.js'
 import type { tutti } from '../../../wire/generated/control.js'
 import { distance, earlier, later, serial } from '../../../wire/seqno.js'
+import { STATUS_MS } from '../../../wire/timing.js'
 import { UNTIMED } from '../../congestion/host-delay.js'
+import type { RoundTime } from '../../multicast/round-time.js'
 import type { FeedbackOptions } from '../feedback.js'
-import { SafeReports } from '../safe-reports.js'
+import { AskTimer } from './ask-timer.js'
+import type { SequencerConfirmations } from './confirmations.js'
 import type { SeatMajority } from './seat-majority.js'
 
-/** A member waits this long per member of the view before it asks, so that a large view does not swamp the seats. */
+/** The least time before a member asks. It grows with the view, so that a large one does not swamp the seats. */
+const ASK_MS_MIN = 4
 const ASK_MS_PER_MEMBER = 0.25
 
 /**
@@ -21,25 +25,43 @@ export class Commits {
   readonly #held: (Int32Array | undefined)[] = []
   /** By rank: the index up to which a member has announced that it has the messages on disk. */
   readonly #stored: number[] = []
-  readonly #timing: SafeReports
-  /** Where acknowledgements go; null: to all. */
-  readonly #to: Endpoint | null
+  readonly #confirmations: SequencerConfirmations | undefined
+  readonly #timer: AskTimer
+  /** The counter of the safe packets that were delivered, at the end of the last turn. */
+  #delivered: number
+  /** Whether acknowledgements go to all members, or to the sequencer alone. */
+  readonly #isForAll: boolean
 
-  constructor(options: FeedbackOptions, majority: SeatMajority) {
-    const { topology, rank, out, contacts } = options
+  /** @param confirmations  exist if the sequencer confirms */
+  constructor(
+    options: FeedbackOptions,
+    majority: SeatMajority,
+    time: RoundTime,
+    confirmations?: SequencerConfirmations,
+  ) {
+    const { topology, rank, out, contacts, roundTrip, counters } = options
+    this.#confirmations = confirmations
+    this.#delivered = counters.safeDelivered
     this.#options = options
     this.#majority = majority
     this.#hasSeat = majority.ranks.includes(rank)
     for (const seat of majority.ranks) this.#held[seat] = new Int32Array(topology.size).fill(out.window.last)
-    this.#timing = new SafeReports(out.window.last, options.roundTrip, ASK_MS_PER_MEMBER * topology.size)
+    const msMin = Math.max(ASK_MS_MIN, ASK_MS_PER_MEMBER * topology.size)
+    this.#timer = new AskTimer(time, () => Math.max(msMin, Math.min(roundTrip.timeoutMs(0), STATUS_MS)))
     // Each of three servers is a majority together with the sequencer, and so needs only the order runs.
     const needsAcks = (other: number): boolean => !majority.passes(seat => seat === 0 || seat === other)
-    const isForAll = rank === 0 || contacts.endpoints.some((_, other) => other !== 0 && needsAcks(other))
-    this.#to = isForAll ? null : contacts.endpoints[0]
+    this.#isForAll =
+      rank === 0 || (!confirmations && contacts.endpoints.some((_, other) => other !== 0 && needsAcks(other)))
   }
 
   get deadlineMs(): number {
-    return this.#timing.deadlineMs
+    return this.#timer.deadlineMs
+  }
+
+  /** Whether order runs that others mention are probably held back by the sequencer, and not lost. */
+  get expectsRuns(): boolean {
+    const isWaiting = this.#options.delivery.isSafeWaiting && this.#timer.asks === 0
+    return isWaiting && !this.#hasSeat && this.#confirmations !== undefined
   }
 
   /** Whether packet `seq` of `origin` is committed, with all before it. This member must hold them. */
@@ -63,6 +85,7 @@ export class Commits {
   /** Whether every member has acknowledged or stored the last packet of this one, so that none needs a tail probe. */
   get isTailHeld(): boolean {
     const { contacts, delivery, out, rank: self } = this.#options
+    if (this.#confirmations?.confirmer?.isTailHeld) return true
     const { last } = out.window
     const index = delivery.lastOwnTotal === last ? delivery.index : Number.POSITIVE_INFINITY
     return contacts.endpoints.every(
@@ -74,11 +97,15 @@ export class Commits {
   onAck(rank: number, { origins, received, asks }: tutti.Ack.$Properties): boolean {
     const { topology, contacts, onAnnounced } = this.#options
     if (origins!.length !== received!.length || origins!.some(origin => origin >= topology.size)) return false
+    const confirmer = this.#confirmations?.confirmer
     for (let i = 0; i < origins!.length; i++) {
-      onAnnounced(origins![i], serial(received![i]), rank)
+      // The frame can overtake packets. If the sequencer has really missed some, the seats will ask about them.
+      if (asks || !confirmer) onAnnounced(origins![i], serial(received![i]), rank)
       this.onHeld(rank, origins![i], serial(received![i]))
     }
-    if (asks) this.#send(contacts.endpoints[rank], [...new Set([...origins!, ...this.#unstable()])])
+    if (!asks) return true
+    if (origins![0] === 0) confirmer?.answer(rank, serial(received![0]))
+    this.#send(contacts.endpoints[rank], [...new Set([...origins!, ...this.#unstable()])])
     return true
   }
 
@@ -104,15 +131,29 @@ export class Commits {
     for (let rank = 0; rank < topology.size; rank++) flight.onReport(rank, reached, undefined, UNTIMED)
   }
 
-  /** Acknowledges new packets, and asks the seats again while a packet waits here. */
+  /** Acknowledges new packets, and asks while a packet waits here. */
   endTurn(nowMs: number): void {
-    const { delivery, contacts, rank } = this.#options
-    const isDue = this.#timing.pollReport(delivery.hasSafeNews, delivery.isSafeWaiting, nowMs)
+    const { delivery, contacts, counters } = this.#options
+    const { hasSafeNews, isSafeWaiting } = delivery
     delivery.onSafeReported()
-    if (this.#timing.asks) {
-      const origins = this.#unstable()
-      for (const seat of this.#majority.ranks) if (seat !== rank) this.#send(contacts.endpoints[seat], origins, true)
-    } else if (isDue && this.#hasSeat) this.#send(this.#to, this.#unstable())
+    const hasDelivered = counters.safeDelivered !== this.#delivered
+    if (hasDelivered) this.#timer.onDelivered(nowMs)
+    else if (hasSafeNews || !isSafeWaiting) this.#timer.stop()
+    this.#delivered = counters.safeDelivered
+    if (isSafeWaiting && this.#timer.poll(nowMs)) return this.#ask()
+    // An order run that has overtaken its packets is acknowledged together with them.
+    if (hasSafeNews && this.#hasSeat && (hasDelivered || isSafeWaiting))
+      this.#send(this.#isForAll ? null : contacts.endpoints[0], this.#unstable())
+  }
+
+  /** A sequencer that confirms gets the first request alone. */
+  #ask(): void {
+    const { contacts, rank } = this.#options
+    const isForSequencer = this.#confirmations !== undefined && this.#timer.asks === 1 && rank !== 0
+    const seats = isForSequencer ? [0] : this.#majority.ranks
+    // The sequencer's stream comes first, so that its answer can have the missing runs.
+    const origins = [...new Set([0, ...this.#unstable()])]
+    for (const seat of seats) if (seat !== rank) this.#send(contacts.endpoints[seat], origins, true)
   }
 
   /** Origins of the streams of which this member holds packets that are not known to be stable. */

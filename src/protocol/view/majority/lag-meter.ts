@@ -5,6 +5,8 @@ import type { FeedbackOptions } from '../feedback.js'
 /** The interval of a member's reports. It grows with the view, which bounds the sequencer's work. */
 const PERIOD_MS_MIN = 100
 const PERIOD_MS_PER_MEMBER = 2
+/** The interval of heartbeats, roughly. */
+const BEAT_PERIOD_MS = 200
 /** A member is overdue after so many periods, so one lost report does not look like a lag. */
 const OVERDUE_PERIODS = 2.5
 /** The sequencer's figures are valid for so many periods. */
@@ -43,9 +45,9 @@ export class LagMeter {
   readonly #positions: Position[]
 
   constructor(options: FeedbackOptions, nowMs: number) {
-    const { topology, delivery } = options
+    const { topology, delivery, reportsIndex } = options
     this.#options = options
-    this.#periodMs = Math.max(PERIOD_MS_MIN, PERIOD_MS_PER_MEMBER * topology.size)
+    this.#periodMs = reportsIndex ? BEAT_PERIOD_MS : Math.max(PERIOD_MS_MIN, PERIOD_MS_PER_MEMBER * topology.size)
     this.#startMs = nowMs
     this.#index = delivery.index
     this.#positions = new Array(topology.size).fill({ index: delivery.index, atMs: nowMs, lagMs: 0 })
@@ -93,8 +95,8 @@ export class LagMeter {
 
   /** Each rank has its own phase, so that the reports do not arrive together. */
   #schedule(nowMs: number): void {
-    if (this.deadlineMs !== Number.POSITIVE_INFINITY) return
-    const { rank, topology } = this.#options
+    const { rank, topology, reportsIndex } = this.#options
+    if (this.deadlineMs !== Number.POSITIVE_INFINITY || (reportsIndex && rank !== 0)) return
     this.deadlineMs = nowMs + this.#periodMs * (1 - rank / topology.size / 2)
   }
 

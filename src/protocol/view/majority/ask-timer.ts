@@ -1,0 +1,43 @@
+import { STATUS_MS } from '../../../wire/timing.js'
+import type { RoundTime } from '../../multicast/round-time.js'
+
+/** Decides when a member asks about the safe packets that wait there. The interval doubles with each request. */
+export class AskTimer {
+  /** Infinite while no packet waits. */
+  deadlineMs = Number.POSITIVE_INFINITY
+  /** The number of requests since the wait began. */
+  asks = 0
+  readonly #time: RoundTime
+  readonly #msMin: () => number
+  #sinceMs = 0
+  #firstMs = 0
+
+  /** @param msMin  returns the least time before a request */
+  constructor(time: RoundTime, msMin: () => number) {
+    this.#time = time
+    this.#msMin = msMin
+  }
+
+  /** A safe packet has been delivered, which ends the wait. */
+  onDelivered(nowMs: number): void {
+    if (this.deadlineMs !== Number.POSITIVE_INFINITY) this.#time.addSample(nowMs - this.#sinceMs, this.#firstMs)
+    this.stop()
+  }
+
+  stop(): void {
+    this.deadlineMs = Number.POSITIVE_INFINITY
+    this.asks = 0
+  }
+
+  /** A packet waits. Returns whether to ask now. */
+  poll(nowMs: number): boolean {
+    if (this.deadlineMs === Number.POSITIVE_INFINITY) {
+      this.#sinceMs = nowMs
+      this.#firstMs = this.#time.timeoutMs(this.#msMin())
+      this.deadlineMs = nowMs + this.#firstMs
+    }
+    if (nowMs < this.deadlineMs) return false
+    this.deadlineMs = nowMs + Math.min(this.#firstMs * 2 ** ++this.asks, STATUS_MS)
+    return true
+  }
+}

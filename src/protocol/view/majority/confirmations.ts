@@ -1,0 +1,73 @@
+import { FEWER_PACKETS, hasFeature } from '../../../wire/features.js'
+import type { tutti } from '../../../wire/generated/control.js'
+import { DATA, kindOf, lengthOf, OK, orderOf, rankOf, validateHeader, viewTagOf } from '../../../wire/header.js'
+import { ORDER_RUNS } from '../../../wire/order.js'
+import { readRuns } from '../../../wire/order-runs.js'
+import type { AgreedView } from '../../../wire/view-codec.js'
+import type { FeedbackOptions } from '../feedback.js'
+import { Confirmer, type ConfirmerOptions } from './confirmer.js'
+import type { SeatMajority } from './seat-majority.js'
+
+/** Whether the sequencer confirms for all. If all members have seats, they save a hop by telling each other. */
+export const sequencerConfirms = (view: AgreedView, { ranks }: SeatMajority): boolean =>
+  hasFeature(view, FEWER_PACKETS) && ranks.includes(0) && ranks.length < view.members.length
+
+interface Options extends ConfirmerOptions {
+  readonly groupTag: number
+  /** Takes a packet of the sequencer's stream. */
+  onPacket(packet: Uint8Array, nowMs: number): void
+  /** `durableIndex` has risen. */
+  onDurable(): void
+}
+
+/** What a member knows of the disks in a view whose sequencer confirms: docs/internals/majority.md. */
+export class SequencerConfirmations {
+  /** The last delivered message whose sender waits for the disks, and the last such message of this member. */
+  awaitedIndex = -1
+  ownAwaitedIndex = -1
+  /** A quorum has this view on disk, and the messages up to this index. */
+  durableIndex = -1
+  /** Exists at the sequencer. */
+  readonly confirmer: Confirmer | undefined
+  readonly #parts: FeedbackOptions
+  readonly #options: Options
+
+  constructor(parts: FeedbackOptions, options: Options) {
+    this.#parts = parts
+    this.#options = options
+    this.confirmer = parts.rank === 0 ? new Confirmer(parts, options) : undefined
+  }
+
+  /** See `OrderedDeliveryOptions.onOrdered`. */
+  onOrdered(origin: number, channel: number, isAwaited: boolean, index: number): void {
+    this.confirmer?.onOrdered(origin, channel, isAwaited, index)
+    if (!isAwaited) return
+    this.awaitedIndex = index
+    if (origin === this.#parts.rank) this.ownAwaitedIndex = index
+  }
+
+  /** Returns false if the frame is malformed. */
+  onConfirm(rank: number, { runs, committed, durable }: tutti.Confirm.$Properties, nowMs: number): boolean {
+    const isValid = rank === 0 && Number.isSafeInteger(committed) && Number.isSafeInteger(durable ?? 0)
+    if (!isValid || !runs!.every(this.#isRun)) return false
+    for (const packet of runs!) this.#options.onPacket(packet, nowMs)
+    // This frame comes long after the packets that it places, so the missing ones are probably lost.
+    for (const packet of runs!) readRuns(packet, 0, this.#onPlaced)
+    this.#parts.delivery.onCommitted(committed!)
+    if (durable == null || durable <= this.durableIndex) return true
+    this.durableIndex = durable
+    this.#options.onDurable()
+    return true
+  }
+
+  readonly #onPlaced = (origin: number, last: number): void => {
+    if (origin < this.#parts.topology.size) this.#parts.onAnnounced(origin, last, 0)
+  }
+
+  readonly #isRun = (packet: Uint8Array): boolean => {
+    const { groupTag, view } = this.#options
+    if (validateHeader(packet, 0, packet.length, groupTag) !== OK || lengthOf(packet, 0) !== packet.length) return false
+    const isOfSequencer = kindOf(packet, 0) === DATA && viewTagOf(packet, 0) === view.tag && rankOf(packet, 0) === 0
+    return isOfSequencer && orderOf(packet, 0) === ORDER_RUNS
+  }
+}
