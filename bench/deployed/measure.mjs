@@ -3,7 +3,7 @@ import { chownSync } from 'node:fs'
 import { whyNoNamespaces } from '../../build/bench/harness/namespaces/availability.js'
 import { measureShuffled } from '../../build/bench/harness/shuffled.js'
 import { asNobodyIn, NOBODY } from '../harness/nobody.mjs'
-import { Feed } from '../history/feed.mjs'
+import { LanFeed } from '../history/lan-feed.mjs'
 import { jetstream, tutti } from '../history/systems.mjs'
 
 export const SETTINGS = {
@@ -54,7 +54,7 @@ export async function* measure(rows, settings) {
       const load = { ...settings, ...own }
       let deployment = deployments.find(each => each.system === system && each.consumers === load.consumers)
       if (deployment === undefined) {
-        deployment = new Deployment(system, load.consumers)
+        deployment = new DeployedFeed(system, load.consumers)
         deployments.push(deployment)
         await deployment.start()
       }
@@ -67,7 +67,7 @@ export async function* measure(rows, settings) {
   }
 }
 
-class Deployment extends Feed {
+class DeployedFeed extends LanFeed {
   constructor(system, consumers) {
     super(system, consumers)
     this.consumers = consumers

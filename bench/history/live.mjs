@@ -3,7 +3,7 @@ import { whyNoShapedLinks } from '../../build/bench/harness/namespaces/availabil
 import { measureShuffled } from '../../build/bench/harness/shuffled.js'
 import { PLATEAU_SECONDS } from '../../build/bench/harness/throughput.js'
 import { labelOf } from '../stores/stores.mjs'
-import { Feed } from './feed.mjs'
+import { LanFeed } from './lan-feed.mjs'
 import { SYSTEMS } from './systems.mjs'
 
 export const SETTINGS = {
@@ -42,7 +42,7 @@ export async function* measure(systems, settings) {
   }
 }
 
-class LiveFeed extends Feed {
+class LiveFeed extends LanFeed {
   #settings
   #isBalanced
 

@@ -10,7 +10,7 @@ const KEEP_BYTES = 1 << 30
  * Three servers, a publisher and consumers that can resume, each on a host of its own. Each measurement has new
  * subscriptions, and fails unless every consumer gets every message once and in order.
  */
-export class Feed extends Testbed {
+export class LanFeed extends Testbed {
   lan
   #publisher
   #consumers
