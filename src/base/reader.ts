@@ -44,14 +44,16 @@ const exit = (): void => {
 
 /**
  * Lets `isRunning` recognize the body of the loop that awaits `next`, up to its first `await`. The reactions of a
- * promise run in the order in which they were added, so the body runs between the two microtasks here. They would slow
+ * promise run in the order in which they were added, so the body runs between the two reactions here. They would slow
  * a busy loop down, so pass only a promise that may hold the last buffered message.
  */
 export function traceBody<T>(reader: Reader, next: Promise<T>): Promise<T> {
   next.then(() => {
     running = reader
-    void RESOLVED.then(exit)
   }, NOTHING)
+  // The loop adds its reaction first. A microtask of `exit` alone would come behind unrelated ones, such as the result of
+  // the `publish` that has sent this message.
+  void RESOLVED.then(() => next.then(exit, NOTHING))
   return next
 }
 

@@ -596,6 +596,7 @@ describe('an almost valid control packet', () => {
     ['tally: in a view without sections', 'malformed', { tally: { origins: [1], received: [1], consumed: [1] } }],
     ['moved: of an incarnation that no view has', 'source', { moved: { incarnation: life } }],
     ['stored: an index that is no integer', 'malformed', { stored: { index: Number.NaN } }],
+    ['confirm: in a view whose sequencer does not confirm', 'malformed', { confirm: { committed: 1 } }],
     ['moved: without an incarnation', 'source', { moved: {} }],
     ['pledge: without seats', 'malformed', { pledge: {} }],
     ['accused: without followers', 'malformed', { accused: { by: 2 } }],
