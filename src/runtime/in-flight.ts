@@ -167,7 +167,7 @@ export class InFlight {
       const event = batch[i]
       if (event.type === 'view') this.#onView(event.view)
       else if (event.type === 'messages' && this.#isRelevant(event) && event.from.incarnation === incarnation)
-        this.#onOwnDelivery(event, held)
+        this.#onOwnDelivery(event, batch[i + 1], held)
     }
   }
 
@@ -180,25 +180,28 @@ export class InFlight {
     return this.#plain.length > 0 || this.#safe.size > 0 || this.#deliveredUpTo.size > 0
   }
 
-  #onOwnDelivery(delivery: Delivery, held: Delivery | undefined): void {
-    const { last } = delivery
+  #onOwnDelivery(delivery: Delivery, next: DeliveredEvent | StateEvent | undefined, held: Delivery | undefined): void {
+    const { last, index, count } = delivery
     // The packet numbers of a later view are not comparable with this one.
     if (this.#plain.length === 0 || this.#plain[0].sent.view <= delivery.view) this.#forgetFarBehind(last)
     if (delivery.safe === false) return
     // A send is known only by its packet. If some messages of the last packet are held back, all its sends must wait.
     const isPartial = held?.from === delivery.from && held.first === last
-    this.#settleUpTo(delivery.order, isPartial ? plus(last, -1) : last)
+    // The later messages of that packet have higher indexes.
+    const isContinued = next?.type === 'messages' && next.from === delivery.from && next.first === last
+    const indexMax = index === undefined || isContinued ? undefined : index + count - 1
+    this.#settleUpTo(delivery.order, isPartial ? plus(last, -1) : last, indexMax)
   }
 
   /** This member has delivered its own safe messages of that order, up to packet `last` of the current view. */
-  #settleUpTo(order: Order, last: number): void {
+  #settleUpTo(order: Order, last: number, indexMax: number | undefined): void {
     // The messages of one train are grouped by channel, so a later delivery may end in an earlier packet.
     this.#deliveredUpTo.set(order, later(last, this.#deliveredUpTo.get(order) ?? last))
     const queue = this.#safe.get(order)
     if (queue === undefined) return
     while (queue.size > 0 && this.#isDelivered(queue.first!)) {
       const { waiting, sent } = queue.shift()!
-      waiting.resolve(sent)
+      waiting.resolve(sent, indexMax)
     }
     if (queue.size === 0) this.#safe.delete(order)
   }

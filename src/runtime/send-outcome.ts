@@ -6,7 +6,8 @@
  * sends, nor during a turn of the engine. So an outcome may send again, or call the application.
  */
 export interface SendOutcome<Result = unknown> {
-  resolve(result: Result): void
+  /** @param index  if given, the message has at most this index in the total order */
+  resolve(result: Result, index?: number): void
   reject(error: unknown): void
 }
 

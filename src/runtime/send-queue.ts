@@ -20,7 +20,8 @@ export interface PendingSend {
   /** Message class. */
   readonly class: number
   readonly traffic: Traffic
-  resolve(sent: Sent): void
+  /** As in `SendOutcome`. */
+  resolve(sent: Sent, index?: number): void
   reject(error: TuttiError): void
 }
 
@@ -35,6 +36,7 @@ class QueuedSend implements PendingSend {
   readonly #outcome: SendOutcome<Sent>
   readonly #settlements: Settlements
   #sent: Sent | undefined
+  #index: number | undefined
   #error: TuttiError | undefined
 
   constructor(
@@ -53,8 +55,9 @@ class QueuedSend implements PendingSend {
     this.#settlements = settlements
   }
 
-  resolve(sent: Sent): void {
+  resolve(sent: Sent, index?: number): void {
     this.#sent = sent
+    this.#index = index
     this.#settlements.add(this)
   }
 
@@ -64,7 +67,7 @@ class QueuedSend implements PendingSend {
   }
 
   settle(): void {
-    if (this.#error === undefined) this.#outcome.resolve(this.#sent!)
+    if (this.#error === undefined) this.#outcome.resolve(this.#sent!, this.#index)
     else this.#outcome.reject(this.#error)
   }
 }

@@ -17,9 +17,18 @@ export class AbortedInFlight extends TuttiError {
 
 /** What a durable send reports to `DurableSends`. */
 interface Progress {
-  onSafe(send: DurableSend<unknown>): void
+  onSafe(send: DurableSend<unknown>, index: number | undefined): void
   onSettled(): void
 }
+
+interface Round {
+  /** As in `SendOutcome`. */
+  readonly index: number | undefined
+  readonly sends: DurableSend<unknown>[]
+}
+
+/** Resolves when this member's messages up to `index` are durable. Undefined: all that it has delivered so far. */
+type Confirm = (index: number | undefined) => Promise<void>
 
 /** The outcome of a safe send. It holds the result back until the message is durable. */
 class DurableSend<Result> implements SendOutcome<Result> {
@@ -42,9 +51,9 @@ class DurableSend<Result> implements SendOutcome<Result> {
     this.#detach = onAbort(signal, () => queueMicrotask(() => this.#take()?.reject(new AbortedInFlight(signal))))
   }
 
-  resolve(result: Result): void {
+  resolve(result: Result, index?: number): void {
     this.#result = result
-    this.#progress.onSafe(this)
+    this.#progress.onSafe(this, index)
   }
 
   reject(error: unknown): void {
@@ -67,26 +76,26 @@ class DurableSend<Result> implements SendOutcome<Result> {
 }
 
 /**
- * The application's sends that resolve only when their message is durable. Those that become safe in one turn are a
+ * The application's sends that resolve only when their message is durable. Those that one delivery makes safe are a
  * round, which waits for one confirmation.
  */
 export class DurableSends {
   readonly #context: MemberContext
-  readonly #confirm: () => Promise<void>
+  readonly #confirm: Confirm
   #unsettled = 0
   /** The round that is being collected. */
-  #round: DurableSend<unknown>[] = []
+  #round: Round | undefined
   readonly #progress: Progress = {
-    onSafe: send => {
-      if (this.#round.push(send) === 1) void this.#confirmRound()
+    onSafe: (send, index) => {
+      if (this.#round !== undefined && this.#round.index === index) this.#round.sends.push(send)
+      else void this.#confirmRound({ index, sends: [send] })
     },
     onSettled: () => {
       this.#unsettled--
     },
   }
 
-  /** @param confirm  resolves when the messages of this member that it has delivered so far are durable */
-  constructor(context: MemberContext, confirm: () => Promise<void>) {
+  constructor(context: MemberContext, confirm: Confirm) {
     this.#context = context
     this.#confirm = confirm
   }
@@ -114,17 +123,17 @@ export class DurableSends {
     poll(0, 0)
   }
 
-  async #confirmRound(): Promise<void> {
+  async #confirmRound(round: Round): Promise<void> {
+    this.#round = round
     // The other sends of this turn are resolved in the current microtask.
     await undefined
-    const round = this.#round
-    this.#round = []
+    if (this.#round === round) this.#round = undefined
     try {
-      await this.#confirm()
+      await this.#confirm(round.index)
     } catch (error) {
-      for (const send of round) send.reject(error)
+      for (const send of round.sends) send.reject(error)
       return
     }
-    for (const send of round) send.settle()
+    for (const send of round.sends) send.settle()
   }
 }

@@ -86,6 +86,16 @@ describe('a safe send', () => {
     expect(sending.fate).toBe('sent in x 1')
   })
 
+  test('gets the index of its delivery, unless the next delivery has more of its packet', () => {
+    const { unconfirmed, settle } = member()
+    const indexes: (number | undefined)[] = []
+    const waiting: PendingSend = { ...send(SAFE_TOTAL).waiting, resolve: (_, index) => void indexes.push(index) }
+    settle(view(1))
+    for (const seq of [5, 6]) unconfirmed.add(waiting, taken(1, seq))
+    settle(own(1, 5), own(1, 6), own(1, 6))
+    expect(indexes).toEqual([1, undefined])
+  })
+
   test('resolves though its message was delivered before the send is registered', () => {
     const { settle, take } = member()
     settle(view(1))

@@ -32,6 +32,8 @@ export class TotalOrder implements OrderClass {
   orderedAtClose = 0
   /** So many packets at the beginning of this order are known to be committed, each with its place. */
   committed = 0
+  /** The sequencer's packet that has placed the packet which is being delivered. */
+  placedBy = 0
   #delivered = 0
   readonly #effects: TotalEffects
   /** The packets that wait, by rank. */
@@ -122,6 +124,7 @@ export class TotalOrder implements OrderClass {
       queue.shift()
       this.waiting--
       this.#delivered++
+      this.placedBy = placedBy
       this.#last[rank] = first
       this.#effects.deliver(rank, first, isFirstSafe)
     }

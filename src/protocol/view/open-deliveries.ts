@@ -50,6 +50,11 @@ export class OpenDeliveries {
     this.#last = delivery
   }
 
+  /** The next message begins a new delivery. */
+  close(): void {
+    this.#last = null
+  }
+
   /** The last delivery, or null if it has left the outbox, has been logged, or is followed by another event. */
   #openLast(): Delivery | null {
     const { deliveries, logged } = this.#outbox

@@ -235,6 +235,23 @@ test('a lone message is ordered at once, also while the last one waits for the d
   expect(order.packets / 2).toBe(3)
 })
 
+test.each(['a publish', 'a publish with `durable: false`', 'a map write'])(
+  'a call does not wait for the sync of %s that follows it',
+  async second => {
+    const site = await FeedSite.of({ consumers: 1 }, PEERS)
+    const map = await site.until(ReplicatedMap.open(site.publisher.group, 'stock'))
+    const call = (options = {}) => (second === 'a map write' ? map.set('k', site.nowMs) : site.publish(options))
+    site.slowDisks(SLOW_DISK_MS)
+    await site.paced<unknown>(10, 3 * SLOW_DISK_MS, call)
+    const atMs = site.nowMs
+    const first = call().then(() => site.nowMs - atMs)
+    await site.run(10)
+    await site.until<unknown>(call({ durable: second === 'a publish' }))
+    expect(await site.until(first)).toBeGreaterThan(SLOW_DISK_MS)
+    expect(await first).toBeLessThan(2 * SLOW_DISK_MS)
+  },
+)
+
 test.each([20, 80])('with syncs of %d ms, the members learn not to ask', async ms => {
   const site = await FeedSite.of({}, PEERS)
   site.slowDisks(ms)
