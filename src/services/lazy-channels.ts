@@ -9,12 +9,20 @@ import { LAZY_CHANNELS_MAX } from '../wire/limits.js'
  * gets a reader.
  */
 export class LazyChannels {
-  readonly #channels = new Set<number>()
+  readonly #channels: Set<number>
   readonly #isRead: (channel: number) => boolean
   readonly #tell: (channel: number, isOn: boolean) => void
 
-  /** @param tell  tells the sequencer */
-  constructor(isRead: (channel: number) => boolean, tell: (channel: number, isOn: boolean) => void) {
+  /**
+   * @param channels  the empty set in which the engine looks them up
+   * @param tell  tells the sequencer
+   */
+  constructor(
+    channels: Set<number>,
+    isRead: (channel: number) => boolean,
+    tell: (channel: number, isOn: boolean) => void,
+  ) {
+    this.#channels = channels
     this.#isRead = isRead
     this.#tell = tell
   }

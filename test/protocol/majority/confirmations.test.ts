@@ -123,6 +123,21 @@ describe('beside subscriptions with `from`, nobody else waits for slow disks', (
     expect(readAtMs - atMs).toBeLessThan(PROMPT_MS)
   })
 
+  test.each(['sender', 'reader'])('nor a %s that often does, and then loses a confirmation', async role => {
+    const site = await FeedSite.of({ consumers: 1 })
+    site.slowDisks(SLOW_DISK_MS)
+    const client = role === 'sender' ? site.publisher : site.consumers[0]
+    let readAtMs = Number.NaN
+    if (role === 'reader') client.group.on('message', () => (readAtMs = site.nowMs))
+    await site.paced(15, 3 * SLOW_DISK_MS, () => site.publish())
+    const atMs = site.nowMs
+    let lost = 0
+    site.drop(({ control }) => !!control?.confirm && site.nowMs < atMs + 3 && ++lost > 0)
+    await site.until<unknown>(role === 'sender' ? site.publish({ durable: false }) : site.publisher.group.send('x'))
+    expect(lost).toBeGreaterThan(0)
+    expect((role === 'sender' ? site.nowMs : readAtMs) - atMs).toBeLessThan(2 * PROMPT_MS)
+  })
+
   test('nor a sender that fills its window with `durable: false`', { tags: 'slow' }, async () => {
     const site = await slowSite()
     site.slowDisks(200)

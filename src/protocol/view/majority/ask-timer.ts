@@ -7,20 +7,20 @@ export class AskTimer {
   deadlineMs = Number.POSITIVE_INFINITY
   /** The number of requests since the wait began. */
   asks = 0
-  readonly #time: RoundTime
+  /** The estimate for the current wait. */
+  #time: RoundTime | undefined
   readonly #msMin: () => number
   #sinceMs = 0
   #firstMs = 0
 
   /** @param msMin  returns the least time before a request */
-  constructor(time: RoundTime, msMin: () => number) {
-    this.#time = time
+  constructor(msMin: () => number) {
     this.#msMin = msMin
   }
 
   /** A safe packet has been delivered, which ends the wait. */
   onDelivered(nowMs: number): void {
-    if (this.deadlineMs !== Number.POSITIVE_INFINITY) this.#time.addSample(nowMs - this.#sinceMs, this.#firstMs)
+    if (this.deadlineMs !== Number.POSITIVE_INFINITY) this.#time!.addSample(nowMs - this.#sinceMs, this.#firstMs)
     this.stop()
   }
 
@@ -29,11 +29,13 @@ export class AskTimer {
     this.asks = 0
   }
 
-  /** A packet waits. Returns whether to ask now. */
-  poll(nowMs: number): boolean {
+  /** A packet waits. Returns whether to ask now. @param time  another one than before begins a new wait */
+  poll(nowMs: number, time: RoundTime): boolean {
+    if (time !== this.#time) this.stop()
     if (this.deadlineMs === Number.POSITIVE_INFINITY) {
+      this.#time = time
       this.#sinceMs = nowMs
-      this.#firstMs = this.#time.timeoutMs(this.#msMin())
+      this.#firstMs = time.timeoutMs(this.#msMin())
       this.deadlineMs = nowMs + this.#firstMs
     }
     if (nowMs < this.deadlineMs) return false

@@ -4,6 +4,7 @@ import { distance, earlier, later, serial } from '../../../wire/seqno.js'
 import { STATUS_MS } from '../../../wire/timing.js'
 import { UNTIMED } from '../../congestion/host-delay.js'
 import type { RoundTime } from '../../multicast/round-time.js'
+import type { Environment } from '../environment.js'
 import type { FeedbackOptions } from '../feedback.js'
 import { AskTimer } from './ask-timer.js'
 import type { SequencerConfirmations } from './confirmations.js'
@@ -12,6 +13,8 @@ import type { SeatMajority } from './seat-majority.js'
 /** The least time before a member asks. It grows with the view, so that a large one does not swamp the seats. */
 const ASK_MS_MIN = 4
 const ASK_MS_PER_MEMBER = 0.25
+
+type CommitTimes = Pick<Environment, 'commitTime' | 'syncedCommitTime'>
 
 /**
  * Finds the packets that are committed: members with a majority of the seats hold them. Only those members acknowledge
@@ -27,6 +30,7 @@ export class Commits {
   readonly #stored: number[] = []
   readonly #confirmations: SequencerConfirmations | undefined
   readonly #timer: AskTimer
+  readonly #times: CommitTimes
   /** The counter of the safe packets that were delivered, at the end of the last turn. */
   #delivered: number
   /** Whether acknowledgements go to all members, or to the sequencer alone. */
@@ -36,7 +40,7 @@ export class Commits {
   constructor(
     options: FeedbackOptions,
     majority: SeatMajority,
-    time: RoundTime,
+    times: CommitTimes,
     confirmations?: SequencerConfirmations,
   ) {
     const { topology, rank, out, contacts, roundTrip, counters } = options
@@ -47,7 +51,8 @@ export class Commits {
     this.#hasSeat = majority.ranks.includes(rank)
     for (const seat of majority.ranks) this.#held[seat] = new Int32Array(topology.size).fill(out.window.last)
     const msMin = Math.max(ASK_MS_MIN, ASK_MS_PER_MEMBER * topology.size)
-    this.#timer = new AskTimer(time, () => Math.max(msMin, Math.min(roundTrip.timeoutMs(0), STATUS_MS)))
+    this.#times = times
+    this.#timer = new AskTimer(() => Math.max(msMin, Math.min(roundTrip.timeoutMs(0), STATUS_MS)))
     // Each of three servers is a majority together with the sequencer, and so needs only the order runs.
     const needsAcks = (other: number): boolean => !majority.passes(seat => seat === 0 || seat === other)
     this.#isForAll =
@@ -140,10 +145,15 @@ export class Commits {
     if (hasDelivered) this.#timer.onDelivered(nowMs)
     else if (hasSafeNews || !isSafeWaiting) this.#timer.stop()
     this.#delivered = counters.safeDelivered
-    if (isSafeWaiting && this.#timer.poll(nowMs)) return this.#ask()
+    if (isSafeWaiting && this.#timer.poll(nowMs, this.#time)) return this.#ask()
     // An order run that has overtaken its packets is acknowledged together with them.
     if (hasSafeNews && this.#hasSeat && (hasDelivered || isSafeWaiting))
       this.#send(this.#isForAll ? null : contacts.endpoints[0], this.#unstable())
+  }
+
+  /** The loss of a confirmation that needs no disk must not cost the time of a sync. */
+  get #time(): RoundTime {
+    return this.#confirmations?.waitsForSync ? this.#times.syncedCommitTime : this.#times.commitTime
   }
 
   /** A sequencer that confirms gets the first request alone. */

@@ -1,8 +1,23 @@
+import { CHANGES_TAG, readTag } from '../../../wire/channel-tags.js'
 import { FEWER_PACKETS, hasFeature } from '../../../wire/features.js'
 import type { tutti } from '../../../wire/generated/control.js'
-import { DATA, kindOf, lengthOf, OK, orderOf, rankOf, validateHeader, viewTagOf } from '../../../wire/header.js'
+import {
+  CHANNEL,
+  DATA,
+  DURABLE,
+  flagsOf,
+  HEADER_BYTES,
+  kindOf,
+  lengthOf,
+  OK,
+  orderOf,
+  rankOf,
+  validateHeader,
+  viewTagOf,
+} from '../../../wire/header.js'
 import { ORDER_RUNS } from '../../../wire/order.js'
 import { readRuns } from '../../../wire/order-runs.js'
+import { distance } from '../../../wire/seqno.js'
 import type { AgreedView } from '../../../wire/view-codec.js'
 import type { FeedbackOptions } from '../feedback.js'
 import { Confirmer, type ConfirmerOptions } from './confirmer.js'
@@ -29,6 +44,11 @@ export class SequencerConfirmations {
   durableIndex = -1
   /** Exists at the sequencer. */
   readonly confirmer: Confirmer | undefined
+  /** The channels for which this member is lazy. */
+  readonly lazyChannels = new Set<number>()
+  /** The last packet that has arrived and that this member acts on at its commit. -1: there is none. */
+  #promptRank = -1
+  #promptSeq = 0
   readonly #parts: FeedbackOptions
   readonly #options: Options
 
@@ -36,6 +56,25 @@ export class SequencerConfirmations {
     this.#parts = parts
     this.#options = options
     this.confirmer = parts.rank === 0 ? new Confirmer(parts, options) : undefined
+  }
+
+  /** Whether the sequencer tells this member of the packets that wait here only when they are durable. */
+  get waitsForSync(): boolean {
+    const { delivery, rank } = this.#parts
+    if (this.#options.view.members[rank].hasLog) return false
+    return this.#promptRank < 0 || distance(this.#promptSeq, delivery.deliveredUpTo(this.#promptRank)) <= 0
+  }
+
+  /** See `OrderedDeliveryOptions.onQueued`. */
+  onQueued(origin: number, seq: number, bytes: Uint8Array, at: number): void {
+    const flags = flagsOf(bytes, at)
+    const channel = flags & CHANNEL ? readTag(bytes, at, at + HEADER_BYTES) : 0
+    const isAwaited = (flags & DURABLE) !== 0
+    this.confirmer?.rounds.onPacket(channel, isAwaited)
+    const isLazy = channel === CHANGES_TAG || this.lazyChannels.has(channel)
+    if (isLazy && (isAwaited || origin !== this.#parts.rank)) return
+    this.#promptRank = origin
+    this.#promptSeq = seq
   }
 
   /** See `OrderedDeliveryOptions.onOrdered`. */

@@ -1,5 +1,3 @@
-import { readTag } from '../../../wire/channel-tags.js'
-import { CHANNEL, DURABLE, flagsOf, HEADER_BYTES } from '../../../wire/header.js'
 import { STATUS_MS } from '../../../wire/timing.js'
 import type { OrderedDelivery } from '../ordered-delivery.js'
 import type { Interests } from './interests.js'
@@ -42,13 +40,10 @@ export class RoundGate {
     return isOver ? Number.NEGATIVE_INFINITY : this.#heldUntilMs
   }
 
-  /** The packet at `at` has to be placed. */
-  onPacket(bytes: Uint8Array, at: number): void {
+  /** A packet has to be placed. @param isAwaited  it has the flag DURABLE */
+  onPacket(channel: number, isAwaited: boolean): void {
     this.#packets++
-    if (this.#isHurried) return
-    const flags = flagsOf(bytes, at)
-    const channel = flags & CHANNEL ? readTag(bytes, at, at + HEADER_BYTES) : 0
-    this.#isHurried = (flags & DURABLE) === 0 || !this.#interests.areAllLazy(channel)
+    this.#isHurried ||= !isAwaited || !this.#interests.areAllLazy(channel)
   }
 
   /** Some member has ceased to be lazy. */
