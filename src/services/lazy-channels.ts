@@ -1,4 +1,4 @@
-import { isReservedTag } from '../wire/channel-tags.js'
+import { CHANGES_TAG, isReservedTag } from '../wire/channel-tags.js'
 import { LAZY_CHANNELS_MAX } from '../wire/limits.js'
 
 /**
@@ -33,6 +33,14 @@ export class LazyChannels {
     if (isReservedTag(channel) || this.#isRead(channel)) return
     channels.add(channel)
     this.#tell(channel, true)
+  }
+
+  /**
+   * Every member is lazy for the changes of replicated states until it calls this. A change that it knows to be committed
+   * closes its gate. So a request or a reply that follows the change cannot overtake it.
+   */
+  expectChanges(): void {
+    this.#tell(CHANGES_TAG, false)
   }
 
   onReader(channel: number): void {

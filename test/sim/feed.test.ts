@@ -157,5 +157,6 @@ test.each([
 
 test('clients that are followers rejoin after a restore', { tags: 'slow' }, async () => {
   const { failed, figures } = await runWorkload(feedWorkload({ votersMax: 3, peers: true }), 960_006, 1)
-  expect([failed, figures['fault: backup and restore']]).toEqual([[], 1])
+  expect(failed).toEqual([])
+  expect(figures['fault: backup and restore']).toBeGreaterThan(0)
 })

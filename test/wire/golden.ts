@@ -413,6 +413,7 @@ function controls(): GoldenControl[] {
     control('an extension during a ballot', { extension: { stamp: 1234.5, ms: 612.25 } }),
     control('the lease', { lease: { stamp: 1234.5, ms: 612.25 } }),
     control('a voter has messages on disk', { stored: { index: 812 } }),
+    control('the sequencer confirms', { confirm: { committed: 40, durable: 812 } }),
     control('a member has moved', { moved: { incarnation: Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8) } }),
     control('a pledge', { pledge: {} }),
     control('another follower suspects the receiver', { accused: { by: 900 } }),

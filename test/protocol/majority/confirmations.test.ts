@@ -162,6 +162,33 @@ test.each([
   expect(longestRead(site.consumers[0], calls)).toBeLessThan(15)
 })
 
+test('neither a request nor a reply overtakes the write before it', async () => {
+  const site = await FeedSite.of({ consumers: 1 }, PEERS)
+  const [caller, worker] = [site.publisher, site.consumers[0]]
+  const [near, far] = await site.until(Promise.all([caller, worker].map(({ group }) => ReplicatedMap.open(group, 'm'))))
+  worker.bus.respond('echo', () => far.set('reply', far.get('request')))
+  await site.run(100)
+  // Far from the sequencer, a confirmation is slower than a message from the other client.
+  for (const [{ name }, key] of [
+    [worker, 'request'],
+    [caller, 'reply'],
+  ] as const) {
+    const heal = site.impair({ delayMs: [2, 2] }, { from: site.ranked[0], to: name })
+    site.slowDisks(5)
+    for (let i = 0; i < 5; i++) {
+      await site.until(
+        near
+          .set('request', `${key} ${i}`)
+          .then(() => caller.bus.request('echo', 0))
+          .then(() => {
+            expect(near.get('reply')).toBe(`${key} ${i}`)
+          }),
+      )
+    }
+    heal()
+  }
+})
+
 describe('a message is only delayed', () => {
   test.each(['confirm', 'stored', 'ack'] as const)('if each `%s` is lost for a while', async kind => {
     const site = await FeedSite.of({ consumers: 1 })

@@ -73,7 +73,7 @@ export class Confirmer {
   /** At the end of the last turn: the committed packets, and the last message that was delivered and durable. */
   #committed = 0
   #usableIndex = -1
-  /** The channels of the application that have had messages in this turn. */
+  /** The channels that have had messages in this turn. */
   readonly #channels: number[] = []
   #isForAll = false
   #hasNews = false
@@ -140,7 +140,7 @@ export class Confirmer {
     this.#hasNews = true
     if (isSynced) this.#syncedIndex = index
     if (isChange) this.#changeIndex = index
-    else if (!isSynced || isReservedTag(channel)) this.#isForAll = true
+    if (!isSynced || (!isChange && isReservedTag(channel))) this.#isForAll = true
     else if (!this.#channels.includes(channel)) this.#channels.push(channel)
     if (isChange || origin === 0) return
     const sender = this.#recipients[origin - 1]

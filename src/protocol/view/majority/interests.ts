@@ -12,6 +12,8 @@ export class Interests {
   readonly #lazy: (Set<number> | undefined)[] = []
   /** By channel: the number of such members. */
   readonly #counts = new Map<number, number>()
+  /** Ranks of the members that are not lazy for the changes of replicated states, as all others are. */
+  readonly #expectingChanges = new Set<number>()
   readonly #size: number
 
   constructor(size: number) {
@@ -32,7 +34,7 @@ export class Interests {
   }
 
   isLazy(rank: number, channel: number): boolean {
-    return this.#lazy[rank]?.has(channel) === true
+    return channel === CHANGES_TAG ? !this.#expectingChanges.has(rank) : this.#lazy[rank]?.has(channel) === true
   }
 
   /** Whether no member acts on a message of that channel before it is durable. */
@@ -41,6 +43,7 @@ export class Interests {
   }
 
   setLazy(rank: number, channel: number, isOn: boolean): void {
+    if (channel === CHANGES_TAG) return void this.#expectingChanges[isOn ? 'delete' : 'add'](rank)
     this.#lazy[rank] ??= new Set()
     const channels = this.#lazy[rank]
     if (isOn === channels.has(channel) || (isOn && channels.size === LAZY_CHANNELS_MAX)) return
