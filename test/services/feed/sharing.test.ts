@@ -27,6 +27,9 @@ async function gateway(options = {}) {
     const reader = read(subscription)
     await world.until(Promise.all(range(1, count).map(n => world.bus.publish(`device.${n}`, { n }))))
     await world.runUntil(() => reader.numbers.length === count)
+    // The gateway waits for no disk yet, so it was not told that these messages are durable.
+    await world.run(2)
+    await world.until(world.groups.x.internals.durability.confirm())
     subscription.close()
     return [cursor, ...reader.messages.slice(0, -1).map(message => message.cursor)]
   }
