@@ -51,8 +51,8 @@ export function traceBody<T>(reader: Reader, next: Promise<T>): Promise<T> {
   next.then(() => {
     running = reader
   }, NOTHING)
-  // The loop adds its reaction first. A microtask of `exit` alone would come behind unrelated ones, such as the result of
-  // the `publish` that has sent this message.
+  // The loop adds its reaction first. A microtask of `exit` alone would come behind unrelated ones, such as the result
+  // of the `publish` that has sent this message.
   void RESOLVED.then(() => next.then(exit, NOTHING))
   return next
 }

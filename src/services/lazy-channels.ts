@@ -36,8 +36,8 @@ export class LazyChannels {
   }
 
   /**
-   * Every member is lazy for the changes of replicated states until it calls this. A change that it knows to be committed
-   * closes its gate. So a request or a reply that follows the change cannot overtake it.
+   * Every member is lazy for the changes of replicated states until it calls this. A change that it knows to be
+   * committed closes its gate. So a request or a reply that follows the change cannot overtake it.
    */
   expectChanges(): void {
     this.#tell(CHANGES_TAG, false)

@@ -31,7 +31,7 @@ export const majorityMutants = [
   {
     name: 'never asks for a lost acknowledgement (M1)',
     file: 'src/protocol/view/majority/commits.ts',
-    find: 'if (isSafeWaiting && this.#timer.poll(nowMs))',
+    find: 'if (isSafeWaiting && this.#timer.poll(nowMs, this.#time()))',
     replace: 'if (false)',
     tests: ['test/protocol/majority/rules.test.ts'],
   },

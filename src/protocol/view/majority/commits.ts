@@ -145,14 +145,14 @@ export class Commits {
     if (hasDelivered) this.#timer.onDelivered(nowMs)
     else if (hasSafeNews || !isSafeWaiting) this.#timer.stop()
     this.#delivered = counters.safeDelivered
-    if (isSafeWaiting && this.#timer.poll(nowMs, this.#time)) return this.#ask()
+    if (isSafeWaiting && this.#timer.poll(nowMs, this.#time())) return this.#ask()
     // An order run that has overtaken its packets is acknowledged together with them.
     if (hasSafeNews && this.#hasSeat && (hasDelivered || isSafeWaiting))
       this.#send(this.#isForAll ? null : contacts.endpoints[0], this.#unstable())
   }
 
   /** The loss of a confirmation that needs no disk must not cost the time of a sync. */
-  get #time(): RoundTime {
+  #time(): RoundTime {
     return this.#confirmations?.waitsForSync ? this.#times.syncedCommitTime : this.#times.commitTime
   }
 

@@ -66,7 +66,7 @@ export class Confirmer {
   /** `#runs` when the last packet went to all members, and that packet. */
   #sharedRuns = 0
   #lastShared: number
-  /** The last message that the servers sync unasked, and the last one for which all members wait until it is durable. */
+  /** The last message that the servers sync unasked, and the last change of a replicated state. */
   #syncedIndex = -1
   #changeIndex = -1
   #durableIndex = -1
