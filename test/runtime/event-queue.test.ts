@@ -4,7 +4,10 @@ import { EventQueue } from '../../src/runtime/event-queue.js'
 /** An open queue with a listener, which notes the lineage of each 'merged' event. */
 function start() {
   const heard: string[] = []
-  const queue = new EventQueue({ emit: ({ lineage }) => heard.push(lineage), onBehind() {}, after() {} }, 'warn')
+  const queue = new EventQueue(
+    { emit: ({ lineage }) => heard.push(lineage), onBehind() {}, onReader() {}, after() {} },
+    'warn',
+  )
   const push = (lineage: string): void => {
     queue.push([{ type: 'merged', lineage, won: true }])
     queue.flush()
