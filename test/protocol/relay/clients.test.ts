@@ -44,7 +44,8 @@ describe('clients that reach only the servers', () => {
     const site = await separated(3)
     await useEverything(site)
     expect(site.groups.client0.stats().relayed.toSorted()).toEqual(['client1', 'client2'])
-    expect(SERVERS.flatMap(name => site.groups[name].stats().relayed).toSorted()).toEqual(site.clients)
+    // The first packets of a view go through whichever server was heard first.
+    expect(new Set(SERVERS.flatMap(name => site.groups[name].stats().relayed))).toEqual(new Set(site.clients))
     expect(site.groups.client0.stats().relayedBytes).toBeGreaterThan(100_000)
   })
 
