@@ -1,7 +1,10 @@
 import { STATUS_MS } from '../../../wire/timing.js'
 import type { RoundTime } from '../../multicast/round-time.js'
 
-/** Decides when a member asks about the safe packets that wait there. The interval doubles with each request. */
+/**
+ * Decides when a member asks about the safe packets that wait there. An answer needs no sync, so the
+ * later intervals begin with a few round trips, and double.
+ */
 export class AskTimer {
   /** Infinite while no packet waits. */
   deadlineMs = Number.POSITIVE_INFINITY
@@ -39,7 +42,7 @@ export class AskTimer {
       this.deadlineMs = nowMs + this.#firstMs
     }
     if (nowMs < this.deadlineMs) return false
-    this.deadlineMs = nowMs + Math.min(this.#firstMs * 2 ** ++this.asks, STATUS_MS)
+    this.deadlineMs = nowMs + Math.min(this.#msMin() * 2 ** this.asks++, STATUS_MS)
     return true
   }
 }
