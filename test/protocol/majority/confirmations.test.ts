@@ -264,6 +264,13 @@ describe('under load', () => {
   })
 })
 
+test("half of the packets of the sequencer's link are lost, and calls stay prompt", { tags: 'slow' }, async () => {
+  const site = await FeedSite.of({ consumers: 1 }, PEERS)
+  for (const scope of [{ from: site.ranked[0] }, { to: site.ranked[0] }]) site.impair({ loss: 0.5 }, scope)
+  const calls = await site.paced(100, 250, () => site.publish())
+  expect(calls.filter(({ ms }) => ms > 100).length).toBeLessThan(15)
+})
+
 test('a lone message is ordered at once, also while the last one waits for the disks', async () => {
   const site = await FeedSite.of({ consumers: 1 }, PEERS)
   site.slowDisks(SLOW_DISK_MS)
@@ -297,7 +304,7 @@ test.each(['a publish', 'a publish with `durable: false`', 'a map write'])(
 test.each([20, 80])('with syncs of %d ms, the members learn not to ask', async ms => {
   const site = await FeedSite.of({}, PEERS)
   site.slowDisks(ms)
-  await site.paced(10, 2 * ms, () => site.publish())
+  await site.paced(25, 2 * ms, () => site.publish())
   const { ack, data, nack, repair } = await site.census(() => site.paced(30, 2 * ms, () => site.publish()))
   expect([ack.packets / 30, data.packets / 30, nack, repair]).toEqual([2, 6, undefined, undefined])
 })
@@ -319,7 +326,7 @@ test('a malformed confirmation is counted, and commits nothing', async () => {
   const { engine } = group.channel('any').messaging.context
   const { tag: viewTag, members, packetBytes } = engine.view!
   const frames = [
-    [1, { committed: 100 }],
+    [3, { committed: 100 }],
     [0, { committed: 100.5 }],
     [0, { committed: 100, durable: Number.NaN }],
     [0, { committed: 100, runs: [new Uint8Array(40)] }],

@@ -15,6 +15,8 @@ export class AskTimer {
   readonly #msMin: () => number
   #sinceMs = 0
   #firstMs = 0
+  /** The fate of this wait's requests: the last one is open, all were answered, or one was not. */
+  #answers: 'open' | 'all' | 'lost' = 'all'
 
   /** @param msMin  returns the least time before a request */
   constructor(msMin: () => number) {
@@ -23,13 +25,19 @@ export class AskTimer {
 
   /** A safe packet has been delivered, which ends the wait. */
   onDelivered(nowMs: number): void {
-    if (this.deadlineMs !== Number.POSITIVE_INFINITY) this.#time!.addSample(nowMs - this.#sinceMs, this.#firstMs)
+    if (this.#answers === 'lost') this.#time!.onLoss()
+    else if (this.deadlineMs !== Number.POSITIVE_INFINITY) this.#time!.addSample(nowMs - this.#sinceMs, this.#firstMs)
     this.stop()
+  }
+
+  onAnswer(): void {
+    if (this.#answers === 'open') this.#answers = 'all'
   }
 
   stop(): void {
     this.deadlineMs = Number.POSITIVE_INFINITY
     this.asks = 0
+    this.#answers = 'all'
   }
 
   /** A packet waits. Returns whether to ask now. @param time  another one than before begins a new wait */
@@ -42,6 +50,7 @@ export class AskTimer {
       this.deadlineMs = nowMs + this.#firstMs
     }
     if (nowMs < this.deadlineMs) return false
+    this.#answers = this.#answers === 'all' ? 'open' : 'lost'
     this.deadlineMs = nowMs + Math.min(this.#msMin() * 2 ** this.asks++, STATUS_MS)
     return true
   }

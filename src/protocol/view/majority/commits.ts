@@ -108,8 +108,11 @@ export class Commits {
       if (asks || !confirmer) onAnnounced(origins![i], serial(received![i]), rank)
       this.onHeld(rank, origins![i], serial(received![i]))
     }
-    if (!asks) return true
-    if (origins![0] === 0) confirmer?.answer(rank, serial(received![0]))
+    if (!asks) {
+      this.#timer.onAnswer()
+      return true
+    }
+    if (origins![0] === 0 && rank !== 0 && this.#hasSeat) this.#confirmations?.answer(rank, serial(received![0]))
     this.#send(contacts.endpoints[rank], [...new Set([...origins!, ...this.#unstable()])])
     return true
   }
@@ -161,7 +164,7 @@ export class Commits {
     const { contacts, rank } = this.#options
     const isForSequencer = this.#confirmations !== undefined && this.#timer.asks === 1 && rank !== 0
     const seats = isForSequencer ? [0] : this.#majority.ranks
-    // The sequencer's stream comes first, so that its answer can have the missing runs.
+    // The sequencer's stream comes first, so that the answers can have the missing runs.
     const origins = [...new Set([0, ...this.#unstable()])]
     for (const seat of seats) if (seat !== rank) this.#send(contacts.endpoints[seat], origins, true)
   }

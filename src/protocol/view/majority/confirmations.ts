@@ -21,6 +21,7 @@ import { distance } from '../../../wire/seqno.js'
 import type { AgreedView } from '../../../wire/view-codec.js'
 import type { FeedbackOptions } from '../feedback.js'
 import { Confirmer, type ConfirmerOptions } from './confirmer.js'
+import { RUNS_MAX, runPackets } from './run-packets.js'
 import type { SeatMajority } from './seat-majority.js'
 
 /** Whether the sequencer confirms for all. If all members have seats, they save a hop by telling each other. */
@@ -85,22 +86,34 @@ export class SequencerConfirmations {
     if (origin === this.#parts.rank) this.ownAwaitedIndex = index
   }
 
+  /**
+   * Member `rank` has waited in vain. Every seat answers, because the sequencer's link may be the bad one.
+   * @param received  how far that member has the sequencer's stream
+   */
+  answer(rank: number, received: number): void {
+    if (this.confirmer !== undefined) return this.confirmer.answer(rank, received)
+    const { incoming, delivery, contacts, control } = this.#parts
+    const { window } = incoming.open(0)
+    const runs = runPackets(window, window.received, Math.min(distance(window.received, received), RUNS_MAX))
+    control(contacts.endpoints[rank], { confirm: { runs, committed: delivery.committed } })
+  }
+
   /** Returns false if the frame is malformed. */
   onConfirm(rank: number, { runs, committed, durable }: tutti.Confirm.$Properties, nowMs: number): boolean {
-    const isValid = rank === 0 && Number.isSafeInteger(committed) && Number.isSafeInteger(durable ?? 0)
+    const isFromSeat = this.#options.majority.ranks.includes(rank) && this.confirmer === undefined
+    const isValid = isFromSeat && Number.isSafeInteger(committed) && Number.isSafeInteger(durable ?? 0)
     if (!isValid || !runs!.every(this.#isRun)) return false
     for (const packet of runs!) this.#options.onPacket(packet, nowMs)
     // This frame comes long after the packets that it places, so the missing ones are probably lost.
-    for (const packet of runs!) readRuns(packet, 0, this.#onPlaced)
+    const onPlaced = (origin: number, last: number): void => {
+      if (origin < this.#parts.topology.size) this.#parts.onAnnounced(origin, last, 0)
+    }
+    for (const packet of runs!) readRuns(packet, 0, onPlaced)
     this.#parts.delivery.onCommitted(committed!)
     if (durable == null || durable <= this.durableIndex) return true
     this.durableIndex = durable
     this.#options.onDurable()
     return true
-  }
-
-  readonly #onPlaced = (origin: number, last: number): void => {
-    if (origin < this.#parts.topology.size) this.#parts.onAnnounced(origin, last, 0)
   }
 
   readonly #isRun = (packet: Uint8Array): boolean => {

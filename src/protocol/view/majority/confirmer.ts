@@ -1,16 +1,13 @@
 import { CHANGES_TAG, isReservedTag } from '../../../wire/channel-tags.js'
 import type { tutti } from '../../../wire/generated/control.js'
-import { lengthOf, orderOf } from '../../../wire/header.js'
-import { ORDER_RUNS } from '../../../wire/order.js'
-import { distance, plus } from '../../../wire/seqno.js'
+import { distance } from '../../../wire/seqno.js'
 import type { AgreedView } from '../../../wire/view-codec.js'
 import type { FeedbackOptions } from '../feedback.js'
 import { Interests } from './interests.js'
 import { RoundGate } from './round-gate.js'
+import { RUNS_MAX, runPackets } from './run-packets.js'
 import type { SeatMajority } from './seat-majority.js'
 
-/** The most packets of order runs that a member lacks, and so that one frame has. */
-const RUNS_MAX = 8
 /** With multicast, a frame for more members than this goes to all. */
 const UNICASTS_MAX = 2
 
@@ -239,14 +236,7 @@ export class Confirmer {
   /** @param count  of the packets up to the last run, of which the frame has those with order runs */
   #frame(count: number): tutti.Confirm.$Properties {
     const { out, delivery } = this.#parts
-    const runs: Uint8Array[] = []
-    for (let back = count - 1; back >= 0; back--) {
-      const seq = plus(this.#lastRun, -back)
-      const bytes = out.window.bytesOf(seq)
-      const at = out.window.offsetOf(seq)
-      if (bytes !== undefined && orderOf(bytes, at) === ORDER_RUNS)
-        runs.push(bytes.subarray(at, at + lengthOf(bytes, at)))
-    }
+    const runs = runPackets(out.window, this.#lastRun, count)
     return { runs, committed: delivery.committed, durable: this.#durableIndex < 0 ? undefined : this.#durableIndex }
   }
 }
