@@ -9,7 +9,7 @@ const LATE_WAITS_A_DOUBLING = 4
 const BOUND_WAITS = 3
 const BOUND_MS_MIN = 20
 /** Weight with which a longer wait raises the shortest one. */
-const LEAST_SHARE = 1 / 32
+const LEAST_SHARE = 1 / 16
 
 /**
  * Estimates how long a member waits for a confirmation when nothing is lost, as in RFC 6298. That time includes syncs

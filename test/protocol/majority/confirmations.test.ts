@@ -304,7 +304,7 @@ test.each(['a publish', 'a publish with `durable: false`', 'a map write'])(
 test.each([20, 80])('with syncs of %d ms, the members learn not to ask', async ms => {
   const site = await FeedSite.of({}, PEERS)
   site.slowDisks(ms)
-  await site.paced(25, 2 * ms, () => site.publish())
+  await site.paced(60, 2 * ms, () => site.publish())
   const { ack, data, nack, repair } = await site.census(() => site.paced(30, 2 * ms, () => site.publish()))
   expect([ack.packets / 30, data.packets / 30, nack, repair]).toEqual([2, 6, undefined, undefined])
 })
