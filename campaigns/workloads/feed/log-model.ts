@@ -97,10 +97,13 @@ export class LogModel {
     })
   }
 
-  /** The views that lead to the newest one, in their order. */
+  /**
+   * The views that lead to the newest one, in their order. A new server that misses the group founds an empty
+   * provisional lineage. That confirms nothing, and gives way to the group.
+   */
   get #history(): LoggedView[] {
     return [...this.#views.values()]
-      .filter(({ abandonedAfter }) => abandonedAfter === undefined)
+      .filter(({ abandonedAfter, view, index }) => abandonedAfter === undefined && !(view.expect > 0 && index === 0))
       .sort((a, b) => this.#lineageOf(a) - this.#lineageOf(b) || a.view.era - b.view.era || a.view.id - b.view.id)
   }
 
