@@ -107,9 +107,11 @@ describe('while a server fetches the history', { tags: 'slow' }, () => {
   test('one that has nothing for it leaves at once', async () => {
     const { world } = await withBacklog()
     await fetchSlowly(world, 'd', 'e')
-    await world.leave('e')
-    expect(world.waits.e?.remedy ?? '').not.toMatch(/fetching the history/)
-    expect(historyOf(world, 'd').state).toBe('fetching')
+    // Their providers may have had different checkpoints.
+    const [other, leaver] = ['d', 'e'].sort((a, b) => historyOf(world, a).index - historyOf(world, b).index)
+    await world.leave(leaver)
+    expect(world.waits[leaver]?.remedy ?? '').not.toMatch(/fetching the history/)
+    expect(historyOf(world, other).state).toBe('fetching')
   })
 
   test('the leader makes way for another one, and the last one with the history waits', async () => {
