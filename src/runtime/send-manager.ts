@@ -211,12 +211,17 @@ export class SendManager {
     }
   }
 
-  /** At the end of a stint: rejects the matching sends to the group that would otherwise go out in the next one. */
-  takeBack(matches: (data: Uint8Array, channel: number) => boolean, error: TuttiError): void {
+  /**
+   * At the end of a stint: rejects the matching sends to the group that would otherwise go out in the next one.
+   * @param offersOn  a channel. An offer there of which a part is sent is dropped too.
+   */
+  takeBack(matches: (data: Uint8Array, channel: number) => boolean, offersOn: number, error: TuttiError): void {
     const isMatch = (send: PendingSend): boolean => matches(send.data, tagOfClass(send.class))
     this.toGroup.withdraw(isMatch, error)
-    const { split } = this.toGroup
-    if (split !== undefined && isMatch(split) && this.#context.engine.crashTolerant!.dropPending())
+    const { split, isSplitting } = this.toGroup
+    const isSplitMatch = (messageClass: number): boolean =>
+      split === undefined ? tagOfClass(messageClass) === offersOn : isMatch(split)
+    if (isSplitting && this.#context.engine.crashTolerant!.dropPending(isSplitMatch))
       this.toGroup.onPartialFailure(error)
   }
 

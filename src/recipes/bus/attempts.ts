@@ -133,6 +133,7 @@ export class Attempts implements OwnWatcher {
     const retained = this.#retained
     sends.takeBack(
       (data, channel) => contents.has(data) || (channel === retained.channel.tag && retained.read(data) !== undefined),
+      this.#plain.channel.tag,
       this.#unsent,
     )
     const lookUp = (list: SentMessages): Promise<boolean> =>

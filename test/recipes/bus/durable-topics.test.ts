@@ -171,6 +171,18 @@ describe('with logs, a publish is in the log once', () => {
     })
   })
 
+  test('and an unsafe message of which a part was sent does not overtake it', async () => {
+    const { world, bus, history } = await site()
+    world.partition(['p'])
+    const first = bus.publish('x', 'first')
+    await world.run(5)
+    await world.until(bus.publish('x', 'larger than the window'.padEnd(50_000), { safe: false }))
+    await world.run(1_500)
+    world.heal()
+    await world.until(first)
+    expect((await history()).map(data => String(data).trim())).toEqual(['first'])
+  })
+
   test('if a second fault interrupts the lookup', async () => {
     const { world, client, bus, restart, history } = await site()
     for (const name of SERVERS) world.cut(name, 'p')
