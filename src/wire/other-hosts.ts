@@ -10,7 +10,7 @@ export const KNOCK_NONCE = 0x6b6e6f63
 const REFUSAL_MAGIC = 0x7468
 const REFUSAL_BYTES = 8
 
-/** Asks whether the group runs on another host. It is a survey, because members of every kind answer that at once. */
+/** Asks whether the group runs on an interface. It is a survey, because members of every kind answer that at once. */
 export function knockOf(group: string): Uint8Array {
   const survey = withNameCheck(new Surveyor(() => KNOCK_NONCE).request(), nameCheckFor(group))
   const frame = { groupTag: groupTagFor(group), viewTag: 0, rank: NO_RANK, packetBytes: CONTROL_BYTES_MAX }

@@ -119,9 +119,9 @@ describe.skipIf(process.platform === 'win32')('a new process beside a stopped on
       expect(await afterWaiting(start('b', {}, host.launcher), a, 'SIGCONT')).toBe('a,b')
     })
 
-    test('does not wait for a deployment on another interface', async () => {
+    test('does not wait for a deployment with another multicast address', async () => {
       const { launcher } = oneHost()
-      await stopped(start('a', { interface: '127.0.0.1' }, launcher))
+      await stopped(start('a', { address: 'ff15::7475:1' }, launcher))
       expect(await start('b', {}, launcher).next()).toBe('b')
     })
   })

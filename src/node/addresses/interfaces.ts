@@ -22,6 +22,8 @@ export interface InterfaceAddress {
   readonly network: string
 }
 
+const LOOPBACK = '127.0.0.1'
+
 const NO_HARDWARE = '00:00:00:00:00:00'
 const GUEST_BRIDGE = /^(docker|br-[0-9a-f]{12}$|podman|cni|virbr|lx[cd]br|incusbr|vmnet|vboxnet|bridge1\d\d$)/
 
@@ -179,6 +181,18 @@ export function namedInterface(wanted: string, family: Family, all: InterfaceAdd
 }
 
 export const isLoopback = (address: string): boolean => address.startsWith('127.') || canonical(address) === '::1'
+
+/** Whether the option `interface` names loopback. */
+export const namesLoopback = (wanted: string | undefined): boolean =>
+  wanted !== undefined &&
+  (isLoopback(wanted) || interfaceAddresses().some(({ name, loopback }) => loopback && name === wanted))
+
+/** Undefined if loopback is down, as in a new network namespace. */
+export const loopbackInterface = (): InterfaceAddress | undefined =>
+  interfaceAddresses().find(({ address }) => address === LOOPBACK)
+
+/** The address of a port on loopback, for the option `interface`. */
+export const loopbackFor = (wanted: string | undefined): string => (wanted?.startsWith('127.') ? wanted : LOOPBACK)
 
 export const isLinkLocal = ({ address }: InterfaceAddress): boolean => /^(fe[89ab]|169\.254\.)/i.test(address)
 

@@ -23,7 +23,7 @@ const IFA_F_DEPRECATED = 0x20
 const IFA_F_TENTATIVE = 0x40
 
 /** The tables of Linux write an address as 32 digits. */
-export const withColons = (digits: string): string => digits.replace(/.{4}(?!$)/g, '$&:')
+const withColons = (digits: string): string => digits.replace(/.{4}(?!$)/g, '$&:')
 
 /** Unlike Node's list, the table includes the interfaces that have no carrier. */
 export function readIPv6Table(): IPv6Entry[] {

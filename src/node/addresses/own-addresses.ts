@@ -3,7 +3,7 @@ import { canonical, hostOf, interfaceAddresses, isLoopback } from './interfaces.
 import { readIPv6Table } from './ipv6-table.js'
 
 /** A listing takes about 0.1 ms, which is too long for each datagram. */
-export const LISTING_MS = 10
+const LISTING_MS = 10
 /** The members of a host leave a lost address within seconds, and until then their datagrams may come from it. */
 const FORMER_MS = 10_000
 

@@ -17,15 +17,12 @@ export class DataRoute {
   readonly #group: readonly Endpoint[]
   /** Windows applies the option at the receiver, where it would also shut out the other processes of the host. */
   readonly #alwaysLoops = process.platform === 'win32'
-  readonly #staysOnHost: boolean
   #loops = true
   /** Undefined: data loops back too. */
   #members: readonly Endpoint[] | undefined
   #targets: readonly Endpoint[] = []
 
-  /** @param staysOnHost  loopback is never switched off, because Linux would then ignore a hop limit of 0 */
-  constructor(socket: Socket, at: InterfaceAddress, group: readonly Endpoint[], staysOnHost = false) {
-    this.#staysOnHost = staysOnHost
+  constructor(socket: Socket, at: InterfaceAddress, group: readonly Endpoint[]) {
     this.#socket = socket
     this.#at = at
     this.#group = group
@@ -34,7 +31,7 @@ export class DataRoute {
   /** @param members  without this one  @param takesCopies  see `NetworkPort.reach` */
   setMembers(members: readonly Endpoint[], takesCopies: boolean): void {
     const own = new Set([this.#at, ...(attempt(interfaceAddresses) ?? [])].map(({ address }) => address))
-    const here = members.filter(({ address }) => this.#staysOnHost || own.has(hostOf(address)) || isLoopback(address))
+    const here = members.filter(({ address }) => own.has(hostOf(address)) || isLoopback(address))
     const mayCopy = here.every(({ address }) => takesCopies && hostOf(address) === this.#at.address)
     this.#members = mayCopy ? members : undefined
     if (here.length === members.length) this.#targets = here

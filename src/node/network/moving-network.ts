@@ -6,6 +6,7 @@ import type { NetworkHandler, NetworkPort } from '../../base/ports.js'
 import type { Endpoint } from '../../base/types.js'
 import { isSame } from '../../wire/endpoints.js'
 import { MEMBERS_MAX } from '../../wire/limits.js'
+import { PRESENT_MS } from '../../wire/timing.js'
 import { addressFor, addressProblemOf, LINK_POLL_MS, linkProblemOf, NoLink } from '../addresses/interface-choice.js'
 import {
   deviceOf,
@@ -30,6 +31,11 @@ import { openUdpNetwork, type UdpNetwork, type UdpNetworkOptions } from './udp-n
  * places.
  */
 const HESITATION_MS_MAX = 2_000
+/**
+ * How long a port waits for a member of its host to come over, before it moves there itself. That member needs up to a
+ * beacon's interval, a hesitation and a look.
+ */
+const PATIENCE_MS = 5_000
 /** How long a link that is back remains the reason why calls wait: the members have yet to hear each other. */
 const AFTERMATH_MS = 2_000
 /**
@@ -60,7 +66,7 @@ export async function openMovingNetwork(options: MovingNetworkOptions): Promise<
   try {
     await resolver?.first()
     await options.guard?.checkPeers(resolver?.endpoints ?? [])
-    throwIfAborted(options.guard?.rejection)
+    throwIfAborted(options.guard?.alarm.rejection)
     return new MovingNetwork(options, resolver, await openOnceLinked(options, resolver?.endpoints))
   } catch (error) {
     resolver?.close()
@@ -110,6 +116,8 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   #formerAddress: string | undefined
   /** The interface from which the group is received, and when to move there. */
   #next: { readonly at: InterfaceAddress; readonly atMs: number } | null = null
+  /** When a member of this host that should come over was first and last heard, without a break. */
+  #awaited = { sinceMs: 0, heardAtMs: Number.NEGATIVE_INFINITY }
   /** The last loss of the link. It has no end while it lasts. */
   #outage: { readonly problem: string; endedAtMs?: number } | undefined
   /** The report of the duplicate address that the port would like to use. */
@@ -159,6 +167,8 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     // Members of one host do not resubscribe, so a switch may have forgotten them by the time that another host joins.
     if (this.#peerLocation === 'on this host' && peerLocation === 'on other hosts')
       this.#quietLooks = Math.min(this.#quietLooks, 1)
+    // The member whose datagram has caused the plan may have come here meanwhile.
+    if (this.#peerLocation === 'nowhere' && peerLocation === 'on this host') this.#next = null
     this.#peerLocation = peerLocation
     this.#resolver?.onView(this.#peerLocation === 'nowhere')
     this.inner.reach(endpoints, packetBytes, takesCopies)
@@ -229,8 +239,22 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     if (address === at.address && isHostOnly(at) && this.#peerLocation === 'on this host') return false
     // The handler drops such a datagram, and may warn about it.
     if (this.#handler?.isAuthentic?.(bytes) === false) return false
+    if (address === at.address && this.#awaitNeighbour(at)) return false
     this.#next ??= { at, atMs: performance.now() + Math.random() * HESITATION_MS_MAX }
     return true
+  }
+
+  /**
+   * Returns whether a member of this host at `at` should come here instead. If both moved, they could swap places for
+   * ever, so the one with the higher address moves. If it stays, it has named its interface, or has met other hosts.
+   */
+  #awaitNeighbour(at: InterfaceAddress): boolean {
+    const current = this.inner.at
+    if (isHostOnly(at) || isHostOnly(current) || at.address < current.address) return false
+    const nowMs = performance.now()
+    const { sinceMs, heardAtMs } = this.#awaited
+    this.#awaited = { sinceMs: nowMs < heardAtMs + PRESENT_MS ? sinceMs : nowMs, heardAtMs: nowMs }
+    return nowMs < this.#awaited.sinceMs + PATIENCE_MS
   }
 
   #mayMoveTo(at: InterfaceAddress): boolean {
@@ -290,7 +314,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     if (isUp && (isBroken || current.scopeId !== at.scopeId)) return this.#moveTo(current)
     if (isUp && quietLooks === 0 && this.#peerLocation === 'on other hosts') return this.#stay()
     const isRenewalDue = quietLooks > 0 && (quietLooks <= RESUBSCRIBE_SECONDS || second % RESUBSCRIBE_SECONDS === 0)
-    const needsSwitch = this.#options.guard === undefined && this.#peerLocation !== 'on this host' && !at.loopback
+    const needsSwitch = this.#peerLocation !== 'on this host' && !at.loopback
     // If a socket leaves by an address that is gone, Linux keeps the device in the group, and never reports it again.
     if (isUp && isRenewalDue && needsSwitch) this.inner.memberships?.renew()
     this.#listenElsewhere()

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net'
 import { optionError } from '../../base/errors.js'
 import type { Endpoint } from '../../base/types.js'
+import { hostOf } from '../addresses/interfaces.js'
 import type { HostGuard } from './host-guard.js'
 
 export interface UdpNetworkOptions {
@@ -31,15 +32,17 @@ export interface UdpNetworkOptions {
   readonly findsEveryMember?: boolean
   /** Keeps the port on this host. Default: none, so it reaches any host. */
   readonly guard?: HostGuard | undefined
-  /** Called with each datagram by which another host says that its members stay on that host. */
+  /** Called with each datagram by which members without a secret say that they ignore this port. */
   readonly onRefusal?: (datagram: Uint8Array, from: Endpoint) => void
   readonly warn?: (message: string) => void
 }
 
+export const isMulticastAddress = (address: string): boolean =>
+  isIP(hostOf(address)) !== 0 && /^(22[4-9]|23\d|ff[0-9a-f]{2}:)/i.test(address)
+
 /** Throws for options with which no socket can be opened. */
 export function checkUdpOptions({ address, port, peers, ttl, packetBytes }: UdpNetworkOptions): void {
-  const group = address?.replace(/%.*$/, '') ?? ''
-  if (!peers && !(isIP(group) && /^(22[4-9]|23\d|ff[0-9a-f]{2}:)/i.test(group))) {
+  if (!peers && !isMulticastAddress(address ?? '')) {
     throw optionError(`\`address\` must be a multicast address such as 239.1.2.3 or ff15::1, not "${address}".`)
   }
   const portMin = peers ? 0 : 1

@@ -1,7 +1,6 @@
 import { DgramAsPromised, type SocketAsPromised } from 'dgram-as-promised'
 import { NOTHING } from '../../base/async.js'
-import { optionError } from '../../base/errors.js'
-import { type Family, type InterfaceAddress, zoneOf } from '../addresses/interfaces.js'
+import { type Family, type InterfaceAddress, scoped, zoneOf } from '../addresses/interfaces.js'
 import { RUNTIME } from '../process/runtime.js'
 import { type Libc, NativeSocket } from './native-socket.js'
 import { handleOf, SocketWatcher } from './socket-watcher.js'
@@ -164,15 +163,10 @@ export function setMulticastTtl({ promised, native }: UdpSocket, at: InterfaceAd
   else promised.setMulticastTTL(ttl)
 }
 
-/** Keeps the socket's multicasts on this host. The dgram of Bun and Deno refuses the TTL of 0 that does so. */
-export function keepOnHost(socket: UdpSocket, at: InterfaceAddress): void {
-  if (socket.native || RUNTIME === 'node') setMulticastTtl(socket, at, 0)
-  else if (!at.loopback)
-    throw optionError(
-      `without a secret, a group stays on one host, but ${RUNTIME} cannot keep multicasts from leaving ${at.name}. ` +
-        "Pass `interface: '127.0.0.1'` (--interface 127.0.0.1) at every member, or a `secret` (--secret-file). " +
-        'To let anybody on the network read and join the group, pass `secret: false` (--no-secret)',
-    )
+/** The address to which a socket is bound that receives the group. Windows cannot bind a multicast address. */
+export function bindingOf(group: string, at: InterfaceAddress): string {
+  if (process.platform !== 'win32') return scoped(group, at)
+  return at.family === 6 ? '::' : '0.0.0.0'
 }
 
 /** The interface in the form that Node's multicast calls expect. */

@@ -16,8 +16,7 @@ import { buildRelease, hasRelease } from '../../compat/release.js'
 import { casesInCi } from '../../tier.js'
 import { Host } from '../lab/host.js'
 import { start, TUTTI } from './process.js'
-
-type Started = ReturnType<typeof start>
+import { shows, showsAgain, talker, twoHosts } from './talkers.js'
 
 const isPossible = whyNoNamespaces() === undefined
 const SECRET = 'the secret of a test'
@@ -26,27 +25,6 @@ const REJECTED = /rejected ERR_TUTTI_OPTION .*tutti key --secret.*`secret: false
 const NEEDS_OPEN =
   /rejected ERR_TUTTI_OPTION .*To join that group, pass `secret: false`.*tutti key --secret.*To stay apart/
 const NEEDS_THEIRS = /rejected ERR_TUTTI_OPTION .*one host\. To join that group, pass its secret.*To stay apart/
-
-function twoHosts(): { lan: Lan; first: Namespace; second: Namespace } {
-  const lan = Lan.of(2)
-  onTestFinished(() => lan.remove())
-  return { lan, first: lan.hosts[0], second: lan.hosts[1] }
-}
-
-const talker = (host: Namespace, options: object = {}, ...flags: string[]): Started =>
-  start(host, [process.execPath, ...flags, `${import.meta.dirname}/talker.mjs`, JSON.stringify(options)])
-
-async function shows(process: Started, text: string | RegExp, from = 0): Promise<Started> {
-  await expect.poll(() => process.output().slice(from)).toMatch(text)
-  return process
-}
-
-/** Resolves when the member has shown the text anew, after it has printed its count and forgotten whom it has heard. */
-function showsAgain(process: Started, text: string | RegExp): Promise<Started> {
-  const from = process.output().length
-  process.child.kill('SIGUSR2')
-  return shows(process, text, from)
-}
 
 /** Captures at the switch, which is also the router. Returns a function for the distinct datagrams of the first host. */
 async function captureFirst(lan: Lan): Promise<() => string[]> {
@@ -76,22 +54,13 @@ describe.runIf(isPossible)('nothing but knocks leaves the host (root)', () => {
     configure(1)
     const captured = await captureFirst(lan)
     const a = await shows(talker(first, { name: 'a', ...family.options }, ...flags), 'view of 1')
-    // An open member that is alone renews its membership in each of these seconds.
-    await delay(2_500)
     const b = talker(first, { name: 'b', ...family.options }, ...flags)
     await Promise.all([shows(a, 'hears b'), shows(b, 'hears a')])
 
-    /** The members are paused, because without koffi a packet may pass in the 10 ms after an IPv6 address has gone. */
-    function changeAddress(): void {
-      for (const { child } of [a, b]) child.kill('SIGSTOP')
-      first.sh('sleep 0.05', `ip address delete ${family.cidrOf(1)} dev eth0`)
-      configure(11)
-      for (const { child } of [a, b]) child.kill('SIGCONT')
-    }
     const troubles = [
       () => lan.switch.sh('ip link set p1 down', 'sleep 1.2', 'ip link set p1 up'),
       () => first.sh('ip link set eth0 down', 'sleep 0.2', 'ip link set eth0 up') + configure(1),
-      changeAddress,
+      () => first.sh(`ip address delete ${family.cidrOf(1)} dev eth0`) + configure(11),
       ...(family === IPV6
         ? [() => first.sh(`ip link set eth0 mtu 1279`, 'sleep 0.5', 'ip link set eth0 mtu 1500') + configure(11)]
         : []),
@@ -104,13 +73,14 @@ describe.runIf(isPossible)('nothing but knocks leaves the host (root)', () => {
     for (const { child } of [a, b]) child.kill('SIGTERM')
     await Promise.all([a.code, b.code])
     expect(captured().map(hex => (hex === KNOCK ? 'knock' : hex.slice(0, 64)))).toEqual(['knock'])
-    expect(a.output() + b.output()).not.toContain('TUTTI_OTHER_HOST')
+    expect(a.output() + b.output()).not.toMatch(/TUTTI_(OTHER_HOST|LINK)/)
   })
 
   test.each([
-    ['IPv4', IPV4],
-    ['IPv6', IPV6],
-  ])('while the address changes under busy members, with %s', async (_, { options, cidrOf, router }) => {
+    ['IPv4', IPV4, []],
+    ['IPv6', IPV6, []],
+    ['IPv6 without koffi', IPV6, ['--no-addons']],
+  ])('while the address changes under busy members, with %s', async (_, { options, cidrOf, router }, flags) => {
     const { lan, first } = twoHosts()
     const configure = (n: number) =>
       first.sh(`ip address replace ${cidrOf(n)} dev eth0`, `ip route replace default via ${router}`)
@@ -118,7 +88,7 @@ describe.runIf(isPossible)('nothing but knocks leaves the host (root)', () => {
     configure(1)
     first.sh(`ip neighbour replace ${router} lladdr 02:00:00:00:00:fe dev eth0`)
     const captured = await captureFirst(lan)
-    const [a, b] = ['a', 'b'].map(name => talker(first, { name, sendMs: 1, ...options }))
+    const [a, b] = ['a', 'b'].map(name => talker(first, { name, sendMs: 1, ...options }, ...flags))
     for (const n of [1, 11, 21]) {
       await Promise.all([shows(a, 'view of 2'), shows(b, 'view of 2')])
       await Promise.all([showsAgain(a, 'hears b'), showsAgain(b, 'hears a')])
@@ -215,8 +185,10 @@ describe.runIf(isPossible)('a joiner without a secret (root)', () => {
     await shows(start(first, [...TUTTI, 'pipe', 'neighbour', '--address', addressOf('shop')]), '"view"')
     await shows(talker(second, { name: 'b', secret: false }), 'hears b')
     const apart = await shows(talker(first, { name: 'c', interface: 'lo' }, '--no-addons'), 'hears c')
-    await showsAgain(apart, /dropped [1-9]/)
-    expect(apart.output()).not.toMatch(/rejected|TUTTI_OTHER_HOST/)
+    // The other host's beacons arrive meanwhile.
+    await delay(1_500)
+    await showsAgain(apart, 'hears c')
+    expect(apart.output()).not.toMatch(/rejected|TUTTI_OTHER_HOST|view of 2/)
   })
 })
 
@@ -287,7 +259,7 @@ describe.runIf(isPossible && hasRelease())('a rolling upgrade from the previous 
   test.each(
     casesInCi(
       [
-        ['on one host', [0, 0, 0], {}],
+        ['on loopback', [0, 0, 0], { interface: '127.0.0.1' }],
         ['on one host with `peers`', [0, 0, 0], { peers: '10.77.0.1' }],
         ['on several hosts', [0, 1, 0], { secret: false }],
       ],

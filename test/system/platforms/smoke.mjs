@@ -13,8 +13,6 @@ import { join } from 'tutti'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { openUdpNetwork } from '../../../build/src/node/network/udp-network.js'
-import { loadNative } from '../../../build/src/node/sockets/native-socket.js'
-import { keepOnHost, openSocket } from '../../../build/src/node/sockets/udp-socket.js'
 
 const MAIN = path.join(import.meta.dirname, '../../../dist/src/cli/main.js')
 const ECHO = path.join(import.meta.dirname, 'echo-member.mjs')
@@ -70,13 +68,13 @@ const STEPS = {
     await Promise.all(ports.map(port => port.close()))
   },
 
-  async 'a socket for a group without a secret keeps its multicasts on the host, or is refused'() {
-    const at = { name: 'eth0', family: 4, address: '127.0.0.1', loopback: false }
-    const libc = await loadNative()
-    const socket = await openSocket({ at, libc, address: at.address, port: 0, receiveBufferBytes: 1 << 16 })
-    if (RUNTIME === 'node' || libc) keepOnHost(socket, at)
-    else assert.throws(() => keepOnHost(socket, at), { code: 'ERR_TUTTI_OPTION', message: /127\.0\.0\.1.*`secret`/ })
-    await socket.close()
+  async 'members and an observer without a secret meet on loopback'() {
+    // With this TTL, the members listen on the LAN but do not knock there.
+    const given = { port, ttl: 0, failureTimeoutMs: 10_000 }
+    const groups = await Promise.all([0, 1].map(() => join('local', { ...given, expect: 2 })))
+    for (const { self } of groups) assert.equal(self.endpoint.address, '127.0.0.1')
+    assert.match(await tutti(['top', 'local', ...flags]), new RegExp(groups[0].self.name))
+    for (const group of groups) await group.leave()
   },
 
   async 'a logged map survives a checkpoint and a restart'() {
