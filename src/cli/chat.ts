@@ -67,6 +67,7 @@ const EXCLUSIONS: Readonly<Record<ExclusionReason, string>> = {
   disk: 'your disk failed',
   outage: 'the others have left',
   version: 'someone runs a release of tutti that is too old',
+  standby: 'the group has all its servers without you',
 }
 
 export function chatCommand(): Command {

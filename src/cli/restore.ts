@@ -5,7 +5,7 @@ import { historyText } from './backup.js'
 import { thousands, wrapped } from './columns.js'
 import { exitOnInterruption } from './interruption.js'
 import { readPublicKeys } from './key-files.js'
-import { slowMemberPolicy, wholeNumber } from './member-options.js'
+import { serverList, slowMemberPolicy, wholeNumber } from './member-options.js'
 import { print, printable } from './terminal.js'
 
 interface RestoreFlags extends Omit<RestoreOptions, 'byzantine'> {
@@ -24,7 +24,7 @@ export function restoreCommand(): Command {
     .argument('<file>', 'the backup')
     .argument('[dir]', 'the directory of the new log')
     .option('--group <name>', 'name of the new group')
-    .option('--servers <voters>', 'number of voters in the deployment', wholeNumber)
+    .option('--servers <voters>', 'the members that vote: NAME,... or their number', serverList)
     .option('--quorum-min <voters>', 'minimum number of voters for committed writes', wholeNumber)
     .option('--voters-max <voters>', 'maximum number of voters', wholeNumber)
     .option('--failure-timeout-ms <ms>', 'silence after which a member is suspected', wholeNumber)

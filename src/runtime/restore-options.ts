@@ -2,6 +2,7 @@ import type { GroupTerms } from '../log/backup/restore.js'
 import type { ByzantineRestoreOptions } from './byzantine-backup-options.js'
 import type { JoinOptions } from './join-options.js'
 import { checkKeys, checkOptions } from './options.js'
+import { rosterIn } from './server-list.js'
 
 /**
  * The options of a restored group, with the meanings that they have for `join`. Default: those of the group in the
@@ -39,8 +40,10 @@ export function checkRestoreOptions(
 ): { group: string; terms: GroupTerms } {
   checkKeys('options', options, KNOWN)
   // Each follows from the other, so a new one replaces both.
-  const { servers, quorumMin } = (options.servers ?? options.quorumMin) === undefined ? kept : options
+  const size = { servers: kept.roster ?? kept.servers, quorumMin: kept.quorumMin }
+  const { servers, quorumMin } = (options.servers ?? options.quorumMin) === undefined ? size : options
   const checked = checkOptions(options.group ?? group, {
+    name: rosterIn(servers)?.[0],
     servers,
     quorumMin,
     votersMax: options.votersMax ?? kept.votersMax,
@@ -52,6 +55,7 @@ export function checkRestoreOptions(
     group: checked.group,
     terms: {
       servers: checked.servers,
+      roster: checked.roster,
       quorumMin: checked.quorumMin ?? 1,
       votersMax: checked.votersMax,
       failureTimeoutMs: checked.rules.failureTimeoutMs,

@@ -1,3 +1,4 @@
+import { absentFrom } from './roster.js'
 import { type AgreedView, headcount } from './view-codec.js'
 
 /**
@@ -16,12 +17,22 @@ export const guardsLineage = (view: Terms): boolean => !view.logged && !view.con
 /** The number of servers that a new lineage needs; 0: a quorum is enough. */
 export const stakeholdersOf = (view: Terms): number => (guardsLineage(view) ? (view.servers ?? 0) : 0)
 
+/** The number of servers among the members. A guest stands in for none. */
+export const serverCount = ({ members }: Pick<AgreedView, 'members'>): number =>
+  headcount({ members: members.filter(({ isGuest }) => !isGuest) })
+
+/** Whether a server that a new lineage needs is missing. With a roster, no other name stands in for it. */
+export const lacksStakeholders = (view: Terms & Pick<AgreedView, 'members' | 'roster'>): boolean =>
+  stakeholdersOf(view) > 0 &&
+  (serverCount(view) < stakeholdersOf(view) || absentFrom(view.roster, view.members).length > 0)
+
 /** Whether the lineage is provisional, and stays so until it has all servers. */
 export const awaitsStakeholders = (view: AgreedView): boolean => view.expect > 0 && stakeholdersOf(view) > 0
 
 /** Whether such a lineage has its servers, and only waits until they have exchanged what they hold. */
-export const hasStakeholders = (view: AgreedView): boolean => awaitsStakeholders(view) && headcount(view) >= view.expect
+export const hasStakeholders = (view: AgreedView): boolean =>
+  awaitsStakeholders(view) && headcount(view) >= view.expect && !lacksStakeholders(view)
 
 /** Makes a view provisional if it lacks a server, because that server may have newer data. */
 export const withStakeholders = (view: AgreedView): AgreedView =>
-  headcount(view) < stakeholdersOf(view) ? { ...view, expect: Math.max(view.expect, stakeholdersOf(view)) } : view
+  lacksStakeholders(view) ? { ...view, expect: Math.max(view.expect, stakeholdersOf(view)) } : view

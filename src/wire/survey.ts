@@ -22,6 +22,7 @@ import { decodeMeta, encodeMeta, metaBytes } from './meta.js'
 import { decodeDelays, encodeReader, encodeSequencer } from './reported-delays.js'
 import { decodeFeed, encodeHistory } from './reported-feed.js'
 import { decodeRelays } from './reported-relays.js'
+import { decodeRoster } from './roster.js'
 import { decodeSeatId, encodeSeatId } from './seats.js'
 import type { Peer } from './view-codec.js'
 import { identityOf } from './view-codec.js'
@@ -178,6 +179,8 @@ export function encodeReport(
     room -= SEAT_OVERHEAD_BYTES + tutti.ReportedSeat.encode(seat).finish().length
     return room >= 0
   })
+  const roster = fitting(report.servers?.names)
+  if (roster.length === report.servers?.names?.length) surveyed.roster = roster
   surveyed.voters = voters
     .map(voter => ({ ...identityOf(voter), meta: undefined }))
     .filter(voter => {
@@ -222,6 +225,11 @@ export function encodeReport(
   return { surveyed }
 }
 
+function serversOf({ servers, serversPresent, roster }: tutti.Surveyed.$Properties): Pick<MemberReport, 'servers'> {
+  const names = decodeRoster(roster)
+  return servers ? { servers: { expected: servers, present: serversPresent ?? 0, ...(names && { names }) } } : {}
+}
+
 /** Returns undefined if the report is malformed. */
 function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint): MemberReport | undefined {
   const { name, incarnation, now, reason, waiting, plaintext, diskFault, lag } = surveyed
@@ -251,7 +259,7 @@ function decodeReport(surveyed: tutti.Surveyed.$Properties, endpoint: Endpoint):
     sending: sendingOf(surveyed),
     standing: surveyed.standing ? decodeStanding(surveyed.standing) : null,
     ...seatsOf(surveyed),
-    ...(surveyed.servers ? { servers: { expected: surveyed.servers, present: surveyed.serversPresent ?? 0 } } : {}),
+    ...serversOf(surveyed),
     ...(lag && { laggards: (lag.ranks ?? []).map((rank, i) => ({ rank, ms: lag.ms?.[i] ?? 0 })) }),
     ...decodeDelays(surveyed),
     ...decodeFeed(surveyed),

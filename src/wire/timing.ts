@@ -32,3 +32,7 @@ export const SEATS_DEFER_MS = 700
 export const OWN_LINEAGE_MS = 700
 /** How long a request to join or a beacon shows that its sender is there. */
 export const PRESENT_MS = 1_500
+/** A process that a group has had no place for during this time never helps to found another group. */
+export const SURPLUS_MS = 5_000
+/** How long a rollout may run one more process than `servers` says, in a group without logs. */
+export const SURGE_MS = 60_000

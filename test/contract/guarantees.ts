@@ -344,6 +344,7 @@ export const GUARANTEES: Row[] = [
         key: 'client',
         members: { a: 'a', b: 'b', c: 'c', client: 'client' },
       }
+      if (site.form.isOneHost) site.shareAddress('client', 'a')
       const client = await site.join('orders', { name: 'client', byzantine, voter: false, receive: false })
       const maps = [...site.all, client].map(group => ReplicatedMap.open(group, 'stock'))
       const map = (await site.until(Promise.all(maps))).at(-1)!

@@ -9,6 +9,7 @@ import { runOnce } from 'tutti/run-once'
 import { shards } from 'tutti/shards'
 import { transactions } from 'tutti/transactions'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { checkOptions } from '../../src/runtime/options.js'
 import { SimRegister } from '../../src/sim/sim-register.js'
 import { World } from '../setup/world.js'
 import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
@@ -20,7 +21,7 @@ const COUNTER = { initial: () => 0, apply: (count: number) => count + 1 }
 const NO_STATE = { snapshot: () => '', restore() {} }
 const REFUSAL = {
   code: 'ERR_TUTTI_OPTION',
-  message: expect.stringMatching(/\(a at 10\.0\.0\.1\).*`servers: 3`.*quorumMin: 1/),
+  message: expect.stringMatching(/span hosts.*interface: '127\.0\.0\.1'.*`servers: 3`.*quorumMin: 1/),
 }
 
 /** Members with the default options. */
@@ -53,44 +54,52 @@ const STRICT: Record<string, (group: Group) => Promise<unknown>> = {
   'a safe offer on a channel': async group => group.channel('orders', { receive: false }).offer('order', SAFE),
 }
 
-describe('without `servers`, a process that has met an older voter on another host', () => {
-  describe.each(Object.entries(STRICT))('that asks for %s', (_, use) => {
-    test('is refused', async () => {
+const SPANNING = [{ secret: Buffer.alloc(32, 'secret') }, { secret: false }] as const
+
+describe('a group that may span hosts, without `servers`', () => {
+  describe.each(Object.entries(STRICT))('and a process that asks for %s', (_, use) => {
+    test.each(SPANNING)('is refused, even while it is alone (%#)', async options => {
       allowWarnings('TUTTI_EXPORT_FAILED')
-      const world = await hosts('ab')
-      await expect(world.until(use(world.groups.b))).rejects.toMatchObject(REFUSAL)
+      const world = await hosts('a', options)
+      await expect(world.until(use(world.groups.a))).rejects.toMatchObject(REFUSAL)
     })
 
-    test.each([{ servers: 2 }, { quorumMin: 1 }, { voter: false }])('is not with %j', async remedy => {
-      const world = defaults()
-      void world.spawn('a', remedy.servers ? remedy : {})
-      await world.run(500)
-      await world.until(world.spawn('b', remedy))
-      await world.until(use(world.groups.b))
-      expect(world.warnings).toEqual([])
-    })
+    test.each([{ servers: 1 }, { servers: ['a'] }, { quorumMin: 1 }, { interface: '127.0.0.1' }])(
+      'is not with %j',
+      async remedy => {
+        const world = await hosts('a', { secret: false, ...remedy })
+        await world.until(use(world.groups.a))
+        expect(world.warnings).toEqual([])
+      },
+    )
   })
 
   test.each<JoinOptions>([{ state: NO_STATE }, { log: { dir: 'log' } }, { safe: true }])(
-    'cannot join with %j, and the older one carries on',
+    'cannot be created with %j, and starts once it has the option',
     async options => {
-      const world = await hosts('a', options)
-      await expect(world.until(world.spawn('b', options))).rejects.toMatchObject(REFUSAL)
+      const world = defaults()
+      for (const name of 'abc') {
+        world.partition([name])
+        await expect(world.until(world.spawn(name, { secret: false, ...options }))).rejects.toMatchObject(REFUSAL)
+        world.heal()
+      }
+      await world.until(
+        Promise.all([...'abc'].map(name => world.spawn(name, { secret: false, servers: 3, ...options }))),
+      )
+      await world.untilOne(...'abc')
       await world.until(world.groups.a.send('order', SAFE))
-      await world.until(world.spawn('b', { ...options, quorumMin: 1 }))
-      expect(world.groups.b.view.members.map(({ name }) => name)).toEqual(['a', 'b'])
+      expect(world.warnings).toEqual([])
     },
   )
 
-  test('is still refused when that host is silent', async () => {
-    const world = await hosts('abc')
-    world.crash('a', { isSilent: true })
-    await world.untilOne('b', 'c')
-    await expect(mapAt(world, 'b')).rejects.toMatchObject(REFUSAL)
+  test('refuses a client too, because its voters could split', async () => {
+    const world = await hosts('ab', { secret: false })
+    await world.add('c', { secret: false, voter: false })
+    await expect(mapAt(world, 'c')).rejects.toMatchObject(REFUSAL)
   })
 
   test('can use everything that prefers to stay available', async () => {
-    const world = await hosts('ab')
+    const world = await hosts('ab', { secret: false })
     const [a, b] = [world.groups.a, world.groups.b]
     await world.until(b.send('plain', { order: 'total' }))
     await world.until(new TopicBus(b).publish('price', 7, { retain: true }))
@@ -100,87 +109,58 @@ describe('without `servers`, a process that has met an older voter on another ho
     expect([world.logs.a, value.data, cache.state]).toEqual([['b: plain'], 7, 1])
   })
 
-  test('is not refused if the group has `servers`, or if an older member has accepted the risk', async () => {
-    for (const options of [{ servers: 1 }, { quorumMin: 1 }]) {
-      const world = await hosts('a', options)
-      await world.add('b')
-      expect((await mapAt(world, 'b')).size).toBe(0)
-    }
+  test('allows strict features while a member that has accepted the risk is present', async () => {
+    const world = await hosts('ab', { secret: false })
+    await world.add('x', { secret: false, quorumMin: 1 })
+    expect((await mapAt(world, 'a')).size).toBe(0)
+    await world.leave('x')
+    await expect(mapAt(world, 'b')).rejects.toMatchObject(REFUSAL)
+    expect(await world.until(runOnce(world.groups.a, 'today'))).toBe(true)
   })
 
-  test('is refused again once the member that accepted the risk has left', async () => {
-    const world = await hosts('a')
-    await world.add('x', { quorumMin: 1 })
-    await world.leave('x')
-    await world.add('b')
-    await expect(mapAt(world, 'b')).rejects.toMatchObject(REFUSAL)
+  test.each([
+    [{ interface: 'lo' }, false],
+    [{ interface: '::1' }, false],
+    [{ interface: 'eth0', peers: ['127.0.0.1'] }, true],
+    [{ peers: 'localhost:7001, 127.0.0.1:7002' }, false],
+    [{ peers: ['127.0.0.1', '10.0.0.2'] }, true],
+    [{ peers: ['127.0.0.1.example.com'] }, true],
+    [{ peers: [] }, true],
+    [{ peers: () => ['127.0.0.1'] }, true],
+  ])('is one with %j: %s', (options, expected) => {
+    expect(checkOptions('orders', { secret: false, ...options }).maySpanHosts).toBe(expected)
   })
 })
 
-describe('the older process', () => {
-  test('runs its daily job, although a stranger has joined before it', async () => {
-    const world = await hosts('ab')
-    expect(await world.until(runOnce(world.groups.a, 'today'))).toBe(true)
-  })
+describe('a simulated group without a secret and without `servers`', () => {
+  const SECOND = { code: 'ERR_TUTTI_OPTION', message: expect.stringMatching(/simulator.* b has used.*`servers: 3`/) }
 
-  test('is not refused for a younger stranger in its first view', async () => {
-    const world = await hosts('a')
-    world.shareAddress('b', 'a')
-    void world.spawn('b')
-    await world.run(1)
-    await world.add('c')
-    expect(world.views.b[0].view.members.map(({ name }) => name)).toEqual(['a', 'b', 'c'])
-    expect((await mapAt(world, 'b')).size).toBe(0)
-  })
-
-  test('carries on even after the stranger has become the older one', async () => {
+  test('lets only the first name use strict features, also after its restart', async () => {
     const world = await hosts('abc')
-    const map = await mapAt(world, 'a')
-    world.pause('a', 3_000)
-    await world.run(3_000)
-    await world.untilOne(...'abc')
-    await world.until(map.set('pears', 7))
-    expect(await world.until(runOnce(world.groups.a, 'today'))).toBe(true)
+    await world.until((await mapAt(world, 'b')).set('pears', 7))
+    await expect(mapAt(world, 'a')).rejects.toMatchObject(SECOND)
+    await world.leave('b')
+    await expect(mapAt(world, 'c')).rejects.toMatchObject(SECOND)
+    await world.add('b')
+    expect(await world.until(runOnce(world.groups.b, 'today'))).toBe(true)
   })
 
-  test('has a neighbour on its host that is not refused, even after the address has changed', async () => {
+  test('refuses the second name behind a partition too', async () => {
+    const world = defaults()
+    world.partition(['b'])
+    for (const name of 'ab') await world.add(name)
+    await mapAt(world, 'b')
+    await expect(mapAt(world, 'a')).rejects.toMatchObject(SECOND)
+  })
+
+  test('lets its neighbour use them, even after the address has changed', async () => {
     const world = await hosts('a')
+    await mapAt(world, 'a')
     world.shareAddress('b', 'a')
     await world.add('b')
     for (const name of 'ab') world.move(name)
     await world.run(2_000)
     expect((await mapAt(world, 'b')).size).toBe(0)
-  })
-})
-
-describe('two hosts that have both committed alone', () => {
-  test.each<JoinOptions>([{}, { servers: 2 }])('do not merge, if the older one has %j', async options => {
-    allowWarnings('ERR_TUTTI_LINEAGE')
-    const world = defaults()
-    world.partition(['b'])
-    for (const name of options.servers ? 'ax' : 'a') await world.add(name, options)
-    await world.add('b')
-    const [a, b] = [await mapAt(world, 'a'), await mapAt(world, 'b')]
-    await world.until(Promise.all([a.set('pears', 7), b.set('plums', 1)]))
-    const failure = new Promise(resolve => world.groups.b.on('error', resolve))
-    world.heal()
-    expect(await world.until(failure)).toMatchObject({
-      code: 'ERR_TUTTI_LINEAGE',
-      message: expect.stringMatching(/10\.0\.0\.1.*`servers`.*quorumMin: 1/),
-    })
-    await world.until(a.set('figs', 2))
-    expect([[...a.keys()], [...b.keys()]]).toEqual([['pears', 'figs'], ['plums']])
-  })
-
-  test('merge if only one has strict state', async () => {
-    const world = await hosts('a')
-    world.partition(['b'])
-    await world.add('b')
-    const map = await mapAt(world, 'b')
-    await world.until(map.set('plums', 1))
-    world.heal()
-    await world.untilOne('a', 'b')
-    expect([...map.keys()]).toEqual(['plums'])
   })
 })
 
@@ -281,11 +261,11 @@ describe('on one host', () => {
 
   test('groups with different secrets do not wait for each other', async () => {
     allowWarnings('TUTTI_SECRET_MISMATCH')
-    const world = await hosts('a', { secret: '5f0c8a1be4d7936250aa17c3e98b4d6f' })
+    const world = await hosts('a', { secret: '5f0c8a1be4d7936250aa17c3e98b4d6f', interface: 'lo' })
     await mapAt(world, 'a')
     world.pause('a', 9_000)
     world.shareAddress('b', 'a')
-    await world.add('b', { secret: '6a0c8a1be4d7936250aa17c3e98b4d6f' })
+    await world.add('b', { secret: '6a0c8a1be4d7936250aa17c3e98b4d6f', interface: 'lo' })
     expect(await isPending(world, ReplicatedMap.open(world.groups.b, 'stock'))).toBe(false)
   })
 

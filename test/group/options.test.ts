@@ -38,7 +38,6 @@ describe('a wrong option is refused with a message that names it', () => {
     ['peers', { peers: [null] }],
     ['peers', { servers: ['10.0.0.1:4222', '10.0.0.2'] }],
     ['peers', { servers: 'nats://a:4222' }],
-    ['peers', { servers: '10.0.0.1' }],
     ['failureTimeoutMs', { failureTimeoutMs: '3MiB' }],
     ['5Mbit for bits', { bytesPerSecondMax: '5M' }],
     ['order', { order: 'fast' }],

@@ -24,6 +24,7 @@ function isTrue({ process, atMs, reason }: PodExclusion, history: JudgedPods): b
     disk: false,
     'no-progress': false,
     version: false,
+    standby: false,
   }
   return causes[reason]
 }

@@ -87,7 +87,3 @@ const isHost = (text: string): boolean => isIPv6(text) || /^(?!\d+$)[\p{L}\p{M}\
 /** Long hex, or Base64 as `tutti key --secret` prints it. The long names of pods and machines are in lower case. */
 const looksGenerated = (host: string): boolean =>
   /^[\da-f]{32,}$/i.test(host) || (/^[\w-]{32,}$/.test(host) && /[a-z]/.test(host) && /[A-Z]/.test(host))
-
-/** Whether the value of `servers`, which is a count, is a list of hosts instead, as other clients take it. */
-export const namesHosts = (value: unknown): boolean =>
-  typeof value === 'string' ? /[a-z]|\d\.\d+\.|[:,]/i.test(value) : isPeerList(value)

@@ -71,6 +71,7 @@ export function linesOf(
   const heading = `${printable(group)}: ${[...sizes, ...encryptionOf(tables.flat()), 'rates per second'].join(', ')}`
   return [
     heading,
+    ...rosterOf(tables.flat()),
     ...alerts.flatMap(alertOf),
     ...waits.filter(wait => !isRepeated(wait)).flatMap(noticeOf),
     ...(health === undefined ? [] : ['', ...healthTable(health)]),
@@ -87,6 +88,11 @@ export function linesOf(
 
 /** Hides the rank, because rank 0 of a Byzantine group is not a sequencer. */
 const withoutRank = (member: MemberOverview): MemberOverview => ({ ...member, rank: null })
+
+function rosterOf(members: readonly MemberOverview[]): string[] {
+  const names = new Set(members.flatMap(({ report }) => report?.servers?.names ?? []))
+  return names.size === 0 ? [] : wrapped(`servers: ${list([...names])}`)
+}
 
 function encryptionOf(members: readonly MemberOverview[]): string[] {
   const steps = members.flatMap(({ report }) => (report === undefined ? [] : stepOf(report)))

@@ -26,6 +26,10 @@ const CAUSES: Readonly<Record<ExclusionReason, readonly [cause: string, remedy: 
   disk: ['the disk of its log did not answer or was full', 'Repair the disk, or free space there'],
   outage: ['the servers of the group have stopped or restarted', 'If that was not planned, check the servers'],
   version: ['another member runs a release that is too old', 'Stop that member, or upgrade it'],
+  standby: [
+    'the group has had all its `servers` without it for a minute, and more voters could form a second group',
+    "It enters again when a server stops. To run more replicas, list those that vote, as in `servers: ['a', 'b', 'c']`",
+  ],
   slow: [
     'it read its messages too slowly',
     'Read faster, read in another process, or allow more time with `slowMember`',

@@ -11,8 +11,9 @@ import type { Transfer } from '../../runtime/transfer.js'
 import type { Pending, Waiting } from '../../runtime/wait-monitor.js'
 import { mayConfirm } from '../../wire/minority.js'
 import { outdatedGroup } from '../../wire/release.js'
+import { absentFrom } from '../../wire/roster.js'
 import { holdsSeat } from '../../wire/seats.js'
-import { awaitsStakeholders, hasStakeholders } from '../../wire/stakeholders.js'
+import { awaitsStakeholders, hasStakeholders, serverCount } from '../../wire/stakeholders.js'
 import { awaitsSeat } from '../../wire/topology.js'
 import { type AgreedView, headcount, lacksVoters } from '../../wire/view-codec.js'
 import type { MemberNetwork } from '../member/network.js'
@@ -124,11 +125,25 @@ function tooFewStakeholders(call: Waiting['call'], view: AgreedView, context: Me
     ? 'If they are gone for good, run `tutti reform`, or call reform() at a member that is still running'
     : `To begin with fewer, at the risk of losing that data, pass quorumMin: ${(servers! >> 1) + 1}, or lower \`servers\``
   const remedy =
-    `only ${headcount(view)} of ${servers} \`servers\` are present. Without logs, a group that starts or has lost its ` +
+    `only ${serverCount(view)} of ${servers} \`servers\` are present${absences(view)}. Without logs, a group that starts or has lost its ` +
     `majority needs all of them, because a missing one may have newer data. Start or reconnect the other servers. ` +
     `${instead}. ${ifRunning(context)}`
-  return { call, reason: 'members', members: [], remedy }
+  return { call, reason: 'members', members: absentFrom(view.roster, view.members), remedy }
 }
+
+/** Continues a sentence about too few servers. */
+function absences({ roster, members }: AgreedView): string {
+  const absent = absentFrom(roster, members)
+  const guests = members.filter(({ isGuest }) => isGuest).map(({ name }) => name)
+  const missing = absent.length > 0 ? `, and no member is named ${absent.join(' or ')}` : ''
+  return guests.length > 0 ? `${missing}. ${clause(guests, 'omits', 'omit')} that option, and so cannot count` : missing
+}
+
+/** Other systems take addresses in an option of the same name. A member with such a list waits for ever. */
+const unlisted = ({ name, roster }: CheckedOptions): string =>
+  `no member named ${roster!.join(' or ')} has answered. \`servers\` lists the names of the members that vote, and this ` +
+  `one is a client named ${name}. Start the servers with those names (\`name\`, --name). If the list has addresses, ` +
+  'pass them as `peers` (--peers) instead'
 
 /** Writes, locks and leaders wait while the view is smaller than `quorumMin`, or provisional. So may safe sends. */
 function tooFewVoters(call: Waiting['call'], context: MemberContext): Pending | null {
@@ -184,6 +199,8 @@ function blocked(call: Waiting['call'], context: MemberContext, transfer: Transf
   if (blocker === null) return null
   if (blocker.reason === 'members' && engine.view && awaitsStakeholders(engine.view))
     return tooFewStakeholders(call, engine.view, context)
+  if (blocker.reason === 'search' && !options.voter && options.roster !== undefined)
+    return { call, reason: 'search', members: options.roster, remedy: `${unlisted(options)}. ${ifRunning(context)}` }
   if (blocker.reason === 'search' && (options.witness || !options.voter)) {
     const who = options.witness ? 'a witness' : 'a client (voter: false)'
     const mayServe = options.witness && options.log !== undefined && options.servers !== undefined
@@ -230,11 +247,11 @@ function withoutSeat(context: MemberContext): Pending | null {
   if (view.seats === undefined && headcount(view) < view.servers!) {
     const problem =
       `a new group with logs needs all ${view.servers} servers for its first start, ` +
-      `and has only ${headcount(view)}`
+      `and has only ${headcount(view)}${absences(view)}`
     return {
       call: 'join',
       reason: 'members',
-      members: [],
+      members: absentFrom(view.roster, view.members),
       remedy: `${problem}. Start the other servers, or lower \`servers\`. ${ifRunning(context)}`,
     }
   }

@@ -3,7 +3,6 @@ import type { ViewEvent } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { EventQueue } from '../../runtime/event-queue.js'
 import type { MemberPart } from '../../runtime/member-parts.js'
-import { strictOptionOf } from '../../runtime/one-host.js'
 import type { ServiceRegistry } from '../../runtime/service-registry.js'
 import { awaitsSeat, isFullMember } from '../../wire/topology.js'
 import type { Diagnostics } from '../advice/diagnostics.js'
@@ -61,9 +60,8 @@ export class Joining implements MemberPart {
   }
 
   #complete(): void {
-    const { context, services, registry, diagnostics } = this.#member
+    const { context, registry, diagnostics } = this.#member
     invariant(context.view !== null, 'a member has a view when `join` resolves')
-    if (strictOptionOf(context.options) !== undefined) services.crashTolerant?.oneHost.onStrictUse()
     context.lifecycle.onJoined()
     this.#events.begin()
     this.#resolve()

@@ -3,6 +3,10 @@ import type { ViewEvent } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { MemberPart } from '../../runtime/member-parts.js'
 import { type OneHost, strictOptionOf } from '../../runtime/one-host.js'
+import { isClientIn } from '../../wire/clients.js'
+import { serverCount } from '../../wire/stakeholders.js'
+import { limitsVoters } from '../../wire/standby.js'
+import { SURGE_MS } from '../../wire/timing.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 
 const CONTINUES =
@@ -16,11 +20,22 @@ const STOPS =
   "partition: 'majority' (--partition majority). To change the group's value, stop all members, and start one " +
   'with the new value first'
 
+function omitsServers({ roster, servers }: AgreedView): TuttiError {
+  const value = roster?.join(',') ?? servers
+  return optionError(
+    'the group has `servers`, but this member omits that option. Alone, it would create a second group. ' +
+      `If it is a server, pass servers: ${roster ? `'${value}'` : value} (--servers ${value}). ` +
+      'Otherwise pass voter: false (--client)',
+  )
+}
+
 /** Makes a member leave if its options do not fit the group that it has entered. */
 export class Refusals implements MemberPart {
   readonly #context: MemberContext
   readonly #oneHost: OneHost
   readonly #refuse: (refusal: TuttiError) => void
+  /** This member is a guest, and the group has had all its servers without it. */
+  #isLeftOver = false
 
   constructor(context: MemberContext, oneHost: OneHost, refuse: (refusal: TuttiError) => void) {
     this.#context = context
@@ -29,7 +44,7 @@ export class Refusals implements MemberPart {
   }
 
   onView({ agreed }: ViewEvent): void {
-    const refusal = this.#ofPartition(agreed) ?? this.#ofStrictOption()
+    const refusal = this.#ofPartition(agreed) ?? this.#ofServers(agreed) ?? this.#ofStrictOption()
     if (refusal !== undefined) this.#refuse(refusal)
   }
 
@@ -40,11 +55,27 @@ export class Refusals implements MemberPart {
     return optionError(view.continues ? CONTINUES : STOPS)
   }
 
+  /**
+   * A voter without `servers` cannot join a group that has them. One that was there first is a *guest*. It stays while
+   * a rolling restart introduces the option, and for the time of a rollout after the last server has come.
+   */
+  #ofServers(view: AgreedView): TuttiError | undefined {
+    const { options, lifecycle, rank, driver } = this.#context
+    const self = view.members[rank]
+    if (options.servers !== undefined || !limitsVoters(view) || self === undefined || isClientIn(view, self))
+      return undefined
+    if (!lifecycle.hasJoined) return omitsServers(view)
+    if (this.#isLeftOver || !self.isGuest || serverCount(view) < view.servers!) return undefined
+    this.#isLeftOver = true
+    driver.after(SURGE_MS, () => this.#refuse(omitsServers(view)))
+    return undefined
+  }
+
   /** Fails `join` if an option makes this member strict, and it may not be. */
   #ofStrictOption(): TuttiError | undefined {
     const { options, lifecycle } = this.#context
     const option = strictOptionOf(options)
     if (option === undefined || lifecycle.hasJoined || lifecycle.isLeaving) return undefined
-    return this.#oneHost.refusalOf(option)
+    return this.#oneHost.claim(option)
   }
 }

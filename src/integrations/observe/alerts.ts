@@ -1,4 +1,5 @@
 import type { MemberReport } from 'tutti'
+import { clause } from '../../base/prose.js'
 import { hasQuorum, seatsIn } from '../../base/reports.js'
 import { adviceOn } from '../../base/slow-sequencer.js'
 
@@ -127,8 +128,10 @@ function missingServers(reports: readonly MemberReport[], named: number): Alert[
   const counts = reports.flatMap(({ servers }) => servers ?? [])
   const [most] = counts.toSorted((a, b) => b.present - a.present)
   if (most === undefined || most.present + named >= most.expected) return []
-  const text = `The view has only ${most.present} of ${most.expected} servers.`
-  return [{ reason: 'missing-servers', members: [], text, remedy: 'Start the others, or check the links to them.' }]
+  const members = most.names?.filter(name => !reports.some(report => report.name === name && report.place)) ?? []
+  const missing = members.length > 0 ? ` ${clause(members, 'is', 'are')} missing.` : ''
+  const text = `The view has only ${most.present} of ${most.expected} servers.${missing}`
+  return [{ reason: 'missing-servers', members, text, remedy: 'Start the others, or check the links to them.' }]
 }
 
 /** Names of the members whose latest change is a recent exclusion, except for the `known` ones. */

@@ -85,11 +85,11 @@ const viewEntry = ({ view, index }: LoggedView): LogEntry =>
 export function portable(view: AgreedView): AgreedView {
   const { lineage, origin, id, tag, members, primary, forks, era, tokenBase, features, packetBytes } = view
   const { failureTimeoutMs, slowMs, continues, logged, checkBodies, messageBytesMax } = view
-  const { quorumMin, votersMax, servers, hasMessages, staleAt } = view
+  const { quorumMin, votersMax, servers, roster, hasMessages, staleAt } = view
   return {
     ...{ lineage, origin, id, tag, primary, forks, era, tokenBase, features, packetBytes },
     ...{ failureTimeoutMs, slowMs, continues, logged, checkBodies, messageBytesMax },
-    ...{ quorumMin, votersMax, servers, hasMessages, staleAt },
+    ...{ quorumMin, votersMax, servers, roster, hasMessages, staleAt },
     members: members.map(
       ({ name, incarnation, endpoint, voter, role, state, hasLog, receiveBufferBytes, packetBytes }) => ({
         ...{ name, incarnation, endpoint, voter, role, state, hasLog, receiveBufferBytes, packetBytes },

@@ -16,7 +16,7 @@ import type { OpenBackup } from './reader.js'
 /** The options of a group that its views, and so its logs, keep. */
 export type GroupTerms = Pick<
   AgreedView,
-  'servers' | 'quorumMin' | 'votersMax' | 'failureTimeoutMs' | 'slowMs' | 'messageBytesMax'
+  'servers' | 'roster' | 'quorumMin' | 'votersMax' | 'failureTimeoutMs' | 'slowMs' | 'messageBytesMax'
 >
 
 export interface RestoreSettings extends ReformOptions {

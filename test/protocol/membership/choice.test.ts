@@ -68,6 +68,7 @@ enumerate('founding', FOUNDING, rules => {
       seen.note('prevailing group', 0)
       demand(!founds(700, seen), 'but not beside its own group', s)
     }
+    demand(!founds(20_000, sighted('surplus')), 'a process that was one too many begins no second group', s)
     if (!founds(20_000)) continue
     demand(s.mayFound && s.log !== 'messages', 'only a server without logged messages founds', s)
     demand(s.past !== 'excluded' || s.mayStartOver, 'no former voter founds beside its group', s)
@@ -112,6 +113,8 @@ enumerate('an invitation', JOINING, rules => {
     const seen = sighted('yielding group', 59_000, s.into)
     if (s.isHeir) demand(choose(rules, s, seen, 60_000).act === 'wait', 'an heir never joins known newcomers', s)
     if (!joins(600) || s.kind !== undefined) continue
+    const surplus = choose(rules, s, sighted('surplus'), 60_000).act
+    demand((surplus === 'wait') === s.isProvisional, 'one too many enters only a group that runs', s)
     const invited = sighted('invitation', 1_000)
     const actAt = (nowMs: number) => choose(rules, s, invited, nowMs).act
     demand((actAt(1_005) === 'wait') === s.isProvisional, 'an established group has time to answer', s)
@@ -233,28 +236,7 @@ function afterBeacons(rules: MeetingRules, own: Partial<Meeting>, beacon: Meetin
   return choose(rules, s, seen, 6_000)
 }
 
-/** Two groups without a size have begun apart. Each may have strict state, and has changed it if it has a weight. */
-function checkTwoHosts(rules: MeetingRules): void {
-  const side = (origin: string, weight: number, quorumMin = 1) =>
-    ({ log: 'none', origin, forks: 0, weight, quorumMin, hasQuorum: true }) as Side
-  const act = (a: Side, b: Side, lineages: string, [ours, theirs]: (boolean | undefined)[], isFromThisHost = false) => {
-    const s = meeting(a, b, lineages)
-    const bound = (claim, hostBound) => ({ ...claim, substance: { ...claim.substance, hostBound } })
-    const facts = { isFromThisHost, ours: () => bound(s.ours(), ours), theirs: bound(s.theirs, theirs) }
-    return choose(rules, { ...s, ...facts }, sighted(), 0).act
-  }
-  for (const { x, y } of all({ x: [0, 1, 2], y: [0, 1, 2] })) {
-    const [a, b] = [side('x', x), side('y', y)]
-    demand(act(a, b, 'ab', [true, true]) === 'wait', 'the older host goes on', a, b)
-    demand(act(a, b, 'ba', [true, true]) === 'stop', 'the younger host stops', a, b)
-    demand(act(a, b, 'ba', [true, false]) !== 'stop', 'a stranger stops nobody', a, b)
-    demand(act(a, b, 'ba', [true, true], true) !== 'stop', 'two groups on one host merge', a, b)
-  }
-  demand(act(side('x', 1), side('y', 2, 2), 'ab', [true, undefined]) === 'stop', 'a group with a size discards nothing')
-}
-
 enumerate('two lineages', MEETING, rules => {
-  checkTwoHosts(rules)
   for (const { hasQuorum, view } of all({ hasQuorum: BOTH, view: [4, 5, 6] })) {
     const { act } = afterBeacons(rules, { hasQuorum }, { view })
     demand(act === (!hasQuorum && view > 5 ? 'start over' : 'wait'), 'only a member that is left behind rejoins', view)

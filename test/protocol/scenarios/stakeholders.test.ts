@@ -6,7 +6,7 @@ import { planReform, reformGroup } from '../../../src/cli/operator/reforming.js'
 import { historyText } from '../../../src/cli/operator/reports.js'
 import { OperatedWorld } from '../../setup/operated-world.js'
 import { World } from '../../setup/world.js'
-import { allowWarnings, FAULT_WARNINGS, warningsOf } from '../../warnings/warnings.js'
+import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 
 allowWarnings(...FAULT_WARNINGS, 'TUTTI_STATE_DISCARDED')
 
@@ -166,21 +166,6 @@ test('a firewall does not make the group give up the only copy of a map', async 
   expect(world.waits.a).toMatchObject({ members: ['c'], remedy: expect.stringContaining('acceptLoss') })
   world.heal()
   expect((await world.until(opening)).get('pears')).toBe(7)
-})
-
-test.each([
-  ['abcde', false],
-  ['abcdef', true],
-])('extra voters behind a firewall commit only if they are as many as the servers (%s)', async (names, commits) => {
-  const world = await running('map', names)
-  world.reject([...'abc'])
-  await world.run(3_000)
-  expect([await world.write('a', 'left'), await world.write('d', 'right')]).toEqual([true, commits])
-  const [kept] = await world.outcome('a')
-  expect([kept, (await warningsOf('TUTTI_STATE_DISCARDED')).length > 0]).toEqual([
-    commits ? 'first,left' : 'first,left,right',
-    commits,
-  ])
 })
 
 test('once it has begun, the group restarts its servers one at a time, and works with any two', async () => {
