@@ -53,7 +53,8 @@ test.each([
 test.each([
   [['--name', '--http=7476'], '--name needs a value, but --http follows it'],
   [['--name', 'a\r'], '"a\\r" has a control character'],
-  [['--servers', 'a,b,c'], 'Pass their hosts with --peers'],
+  [['--servers', 'a:4222,b:4222'], 'pass their hosts in the option peers (--peers)'],
+  [['--servers', 'a,b', '--servers', 'c', '--name', 'd'], "lists a, b and c, but this member's name is d"],
   [['--log', '~ann/orders'], 'the shell has not expanded'],
   [['--message-bytes-max', '32'], '64'],
   [['--failure-timeout-ms', '3MiB'], 'You can add a unit, as in 500ms'],

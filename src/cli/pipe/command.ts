@@ -1,7 +1,9 @@
+import { hostname } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import pino from 'pino'
 import { type JoinOptions, type LogOptions, type Order, TuttiError } from 'tutti'
+import { asListed } from '../../runtime/server-list.js'
 import { type ClientFlags, clientOption, joinOptionsWithClient } from '../client-option.js'
 import { wrapped } from '../columns.js'
 import { FAILED, report } from '../exit.js'
@@ -96,7 +98,8 @@ async function runPipe(group: string, flags: PipeFlags): Promise<never> {
     const options = pipeOptionsOf(flags)
     // The members of a Byzantine group take their checkpoints together, so the command `checkpoint` does not apply.
     const isManual = options.byzantine === undefined
-    const state = flags.state || (flags.log && isManual) ? new PipeState(output, isManual) : undefined
+    const hasLog = asListed(options, options.name ?? hostname()).log !== undefined
+    const state = flags.state || (hasLog && isManual) ? new PipeState(output, isManual) : undefined
     await member.run(group, options, state, flags.stay ?? false)
     output.event('left')
     // Exit explicitly, because a write to a pipe that nobody reads never ends, and a late signal would kill the
