@@ -104,7 +104,7 @@ function textOf({ platform, native, interfaces }: ProbeReport): string {
 
 function linesOf(each: InterfaceReport): string[] {
   const style = styler(process.stdout)
-  const route = `${each.isDefaultRoute ? ', default route' : ''}${each.isChosen ? ', used by `join`' : ''}`
+  const route = `${each.isDefaultRoute ? ', default route' : ''}${each.isChosen ? ', used by `join` with a secret' : ''}`
   const lines = [`${style('bold', each.interface)} (${each.address}${route}): ${verdictOf(each)}`]
   if (each.multicast) {
     const list = (endpoints: typeof each.heard) => endpoints.map(({ address, port }) => `${address}:${port}`).join(', ')

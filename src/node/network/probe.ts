@@ -43,7 +43,7 @@ export interface InterfaceReport {
   readonly interface: string
   readonly address: string
   readonly isDefaultRoute: boolean
-  /** Whether `join` uses this interface if it is given none. */
+  /** Whether a member that may span hosts uses this interface if it is given none. */
   readonly isChosen: boolean
   /** Whether a multicast from this host reaches another socket on it. */
   readonly multicast: boolean
@@ -199,7 +199,6 @@ async function probeInterface(
   }
 }
 
-/** Whether `join` uses this interface if it is given none. */
 async function isChosen(at: InterfaceAddress): Promise<boolean> {
   try {
     return isSameAddress(await defaultInterface(at.family), at)
