@@ -22,7 +22,7 @@ export interface InterfaceAddress {
   readonly network: string
 }
 
-const LOOPBACK = '127.0.0.1'
+export const LOOPBACK = '127.0.0.1'
 
 const NO_HARDWARE = '00:00:00:00:00:00'
 const GUEST_BRIDGE = /^(docker|br-[0-9a-f]{12}$|podman|cni|virbr|lx[cd]br|incusbr|vmnet|vboxnet|bridge1\d\d$)/
@@ -190,9 +190,6 @@ export const namesLoopback = (wanted: string | undefined): boolean =>
 /** Undefined if loopback is down, as in a new network namespace. */
 export const loopbackInterface = (): InterfaceAddress | undefined =>
   interfaceAddresses().find(({ address }) => address === LOOPBACK)
-
-/** The address of a port on loopback, for the option `interface`. */
-export const loopbackFor = (wanted: string | undefined): string => (wanted?.startsWith('127.') ? wanted : LOOPBACK)
 
 export const isLinkLocal = ({ address }: InterfaceAddress): boolean => /^(fe[89ab]|169\.254\.)/i.test(address)
 

@@ -3,7 +3,7 @@ import { messageOf, TuttiError } from '../../base/errors.js'
 import { forwardingTo, NetworkDecorator } from '../../base/network-decorator.js'
 import type { NetworkHandler, NetworkPort } from '../../base/ports.js'
 import { addressFor, NoLink } from '../addresses/interface-choice.js'
-import { type InterfaceAddress, loopbackFor, loopbackInterface, namesLoopback } from '../addresses/interfaces.js'
+import { type InterfaceAddress, LOOPBACK, loopbackInterface, namesLoopback } from '../addresses/interfaces.js'
 import { everySecond } from '../process/every-second.js'
 import type { HostGuard } from './host-guard.js'
 import { LanDoor } from './lan-door.js'
@@ -28,11 +28,17 @@ export async function openLoopbackNetwork(options: LoopbackNetworkOptions): Prom
   if (loopbackInterface() === undefined) throw new TuttiError('ERR_TUTTI_INTERFACE', NO_LOOPBACK)
   const isApart = namesLoopback(options.interface)
   if (!isApart && options.interface !== undefined) await checkInterface(options)
-  const port = await openMovingNetwork({ ...options, interface: loopbackFor(options.interface), onIPv6Only: undefined })
+  const port = await openOnLoopback(options)
   if (isApart) return port
   const network = new NetworkWithDoor(port, options)
   await network.placeDoor()
   return network
+}
+
+/** Opens a port on loopback. It ignores the options that concern the LAN: Bun and Deno would refuse a `ttl` of 0. */
+export function openOnLoopback(options: MovingNetworkOptions): Promise<NetworkPort> {
+  const local = options.interface?.startsWith('127.') ? options.interface : LOOPBACK
+  return openMovingNetwork({ ...options, interface: local, ttl: 1, onIPv6Only: undefined })
 }
 
 /** An interface that the host does not have is a mistake, but the member does not wait for its link. */

@@ -3,7 +3,8 @@ import { NetworkDecorator } from '../../base/network-decorator.js'
 import type { NetworkHandler, NetworkPort } from '../../base/ports.js'
 import type { Endpoint } from '../../base/types.js'
 import { NoLink } from '../addresses/interface-choice.js'
-import { isLoopback, loopbackFor, loopbackInterface, namesLoopback } from '../addresses/interfaces.js'
+import { isLoopback, loopbackInterface, namesLoopback } from '../addresses/interfaces.js'
+import { openOnLoopback } from './loopback-network.js'
 import { type MovingNetworkOptions, openMovingNetwork } from './moving-network.js'
 
 /**
@@ -15,12 +16,7 @@ export async function openObserverNetwork(
   loopbackAddress: string,
 ): Promise<NetworkPort> {
   if (loopbackInterface() === undefined) return openMovingNetwork(options)
-  const loopback = await openMovingNetwork({
-    ...options,
-    interface: loopbackFor(options.interface),
-    address: loopbackAddress,
-    onIPv6Only: undefined,
-  })
+  const loopback = await openOnLoopback({ ...options, address: loopbackAddress })
   if (namesLoopback(options.interface)) return loopback
   try {
     return new TwoNetworks(await openMovingNetwork(options), loopback)

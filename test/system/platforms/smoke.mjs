@@ -1,4 +1,4 @@
-// The short set for other systems, versions of Node.js and runtimes. It needs only the build, and uses only loopback.
+// The short set for other systems, versions of Node.js and runtimes. It needs the build, and sends only on loopback.
 // Its optional argument is the executable of another runtime, whose member then shares a group with this one.
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
