@@ -1,5 +1,5 @@
 /**
- * Runs each job in only one process. Start this file on every machine: node jobs.mjs
+ * Runs each job in only one process. Start this file three times: node jobs.mjs
  *
  * On several machines, set TUTTI_SECRET to the same secret on each. `tutti key --secret` creates one.
  */
@@ -8,7 +8,7 @@ import { join } from 'tutti'
 import { runCoordinator } from 'tutti/run-once'
 
 const group = await join('jobs', {
-  servers: 3, // the number of members that vote; all must start, and then a majority is enough
+  servers: 3, // the number of members that vote; all must start, and then one may fail
   secret: process.env.TUTTI_SECRET, // without a secret, the group stays on this machine
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
   exitOnFailure: true,

@@ -1,12 +1,12 @@
 /**
- * Polls a mailbox at one worker, and fails over to the next. Start each worker with: node mailbox.mjs NAME
+ * Polls a mailbox at one worker, and fails over to the next. Start three workers, each with: node mailbox.mjs NAME
  */
 import { join } from 'tutti'
 import { leader } from 'tutti/leader'
 
 const group = await join('mail', {
   name: process.argv[2],
-  servers: 3, // the number of members that vote; all must start, and then a majority is enough
+  servers: 3, // the number of members that vote; all must start, and then one may fail
   leaveOn: ['SIGINT', 'SIGTERM'],
   exitOnFailure: true,
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),

@@ -3,6 +3,7 @@
  *
  *     PORT=3000 node server.mjs                            # in one terminal
  *     PORT=3001 node server.mjs                            # in another one, or on another machine
+ *     PORT=3002 node server.mjs                            # the group begins once all three run
  *     curl localhost:3000/services
  *     TOKEN=$(curl --data ann localhost:3000/sessions)
  *     curl localhost:3001/sessions/$TOKEN

@@ -1,5 +1,5 @@
 /**
- * Polls twelve mailboxes, spread over all workers. Start each worker with: node worker.mjs NAME
+ * Polls twelve mailboxes, spread over all workers. Start each worker with its name: node worker.mjs worker-1
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { join } from 'tutti'
@@ -7,7 +7,7 @@ import { shards } from 'tutti/shards'
 
 const group = await join('jobs', {
   name: process.argv[2],
-  servers: 3, // the number of members that vote; all must start, and then a majority is enough
+  servers: ['worker-1', 'worker-2', 'worker-3'], // these vote, and must start; any further worker is a client
   meta: { pid: process.pid },
   leaveOn: ['SIGINT', 'SIGTERM'],
   exitOnFailure: true,

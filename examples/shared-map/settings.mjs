@@ -1,8 +1,9 @@
 /**
- * Settings shared by all servers, including those that start later.
+ * Settings that three web servers share. A restarted one gets them from the others.
  *
  *     PORT=3000 node settings.mjs                          # in one terminal
  *     PORT=3001 node settings.mjs                          # in another one, or on another machine
+ *     PORT=3002 node settings.mjs                          # the group begins once all three run
  *     curl -X PUT --data on localhost:3000/dark-mode
  *     curl localhost:3001/dark-mode
  *

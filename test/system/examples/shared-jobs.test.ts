@@ -17,7 +17,8 @@ function mailboxesOf({ output }: Example): number[] {
 }
 
 test('the mailboxes are spread as workers leave, come and die', async () => {
-  const workers = Array.from({ length: 3 }, () => run('shared-jobs/worker.mjs'))
+  const start = (number: number) => run('shared-jobs/worker.mjs', `worker-${number}`)
+  const workers = [1, 2, 3].map(start)
   const spread = (each: number) =>
     expect
       .poll(() => [workers.map(worker => mailboxesOf(worker).length), new Set(workers.flatMap(mailboxesOf)).size])
@@ -27,10 +28,12 @@ test('the mailboxes are spread as workers leave, come and die', async () => {
   await leaver.kill('SIGTERM')
   expect(mailboxesOf(leaver)).toEqual([])
   await Promise.all([spread(6), workers[0].shows('is gone: graceful')])
-  workers.push(run('shared-jobs/worker.mjs'))
+  workers.push(start(1))
   await Promise.all([spread(4), workers[2].shows(/is here, as process \d+/)])
   await workers.shift()!.kill()
   await Promise.all([spread(6), workers[0].shows('is gone: excluded')])
+  workers.push(...[4, 5, 6, 7].map(start))
+  await spread(2)
 })
 
 test('the guide shows the shards of three workers, and what two of them take over', async () => {
