@@ -61,7 +61,8 @@ async function run(code: string, path = ''): Promise<string[]> {
   const sim = new Simulation()
   const groups: tutti.Group[] = []
   const errors: unknown[] = []
-  const size = Number(/(?:expect|servers): (\d+)/.exec(code)?.[1] ?? 2)
+  const listed = /servers: \[(.*?)\]/.exec(code)?.[1].split(',').length
+  const size = listed ?? Number(/(?:expect|servers): (\d+)/.exec(code)?.[1] ?? 2)
   const runs = Array.from({ length: size }, async (_, i) => {
     const name = 'abcdefghij'[i]
     // The reader runs a snippet in several terminals of one machine.
