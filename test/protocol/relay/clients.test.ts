@@ -66,7 +66,7 @@ describe('clients that reach only the servers', () => {
 
   test('reach servers that are followers, after the gateway has forgotten its ports', slow, async () => {
     const site = await new Site({}, { votersMax: 3 }).addServers({ servers: 3, failureTimeoutMs: 3_000 })
-    await site.add('d')
+    await site.add('d', { servers: 3 })
     const forget = site.translate(['p'])
     await site.addClients(['p'])
     const told = new Promise(resolve => site.groups.p.on('told', message => resolve(message.text())))

@@ -100,7 +100,7 @@ describe('a server with an empty disk', () => {
 describe('while a server fetches the history', { tags: 'slow' }, () => {
   async function fetchSlowly(world, ...names) {
     for (const name of names) world.shape({ bytesPerMs: 30 }, name)
-    await Promise.all(names.map(name => world.serve(name)))
+    await Promise.all(names.map(name => world.serve(name, { servers: 2 + names.length })))
     await world.run(500)
   }
 
