@@ -13,8 +13,9 @@ const ALONE_MS = 30_000
 export const portsFrom = (port: number): string => `the UDP ports ${port} to ${port + PORTS_PER_HOST - 1}`
 
 /** How to find out why other members are not heard, as the end of a sentence. */
-export function networkAdvice({ options, driver }: MemberContext): string {
-  // A firewall can keep even the members of one host apart.
+export function networkAdvice({ options, driver, self }: MemberContext): string {
+  if (options.peers === undefined && self.endpoint.address === '127.0.0.1')
+    return 'check that they run on this host, with the same group name, `port` and `secret`'
   if (options.peers === undefined) return 'check the network and the firewall with `tutti probe`'
   const check = options.voter
     ? `check that ${portsFrom(options.port)} are open between the hosts`

@@ -38,18 +38,37 @@ describe('servers that have restarted the old group lose against a re-formed one
     }
     const { lineage } = c.group.view
     const heal = world.partition(['a', 'b', 'e'])
-    const [a] = await world.restart('a', 'b', 'e')
+    const apart = await world.restart('a', 'b', 'e')
+    const [a] = apart
     await world.openMap(a)
     await world.write(a, 'apart')
     heal()
-    await world.runUntil(() => namesIn(c).length === 5)
+    await world.runUntil(() => namesIn(c).length === 4)
     await world.run(500)
-    expect([a.group.view.lineage, c.group.view.lineage]).toEqual([lineage, lineage])
-    expect(a.texts).toEqual(write === 'a message' ? ['before', 'after'] : ['before'])
+    const returned = apart.find(({ group }) => namesIn(c).includes(group.self.name))!
+    expect([returned.group.view.lineage, c.group.view.lineage]).toEqual([lineage, lineage])
+    expect(returned.texts).toEqual(write === 'a message' ? ['before', 'after'] : ['before'])
   }
 
   test.each(Object.keys(writes))('that has confirmed %s', write => meet(write, false))
   test.each(Object.keys(writes))('that has confirmed %s, and restarted', write => meet(write, true))
+})
+
+test('old servers for which a re-formed group has no place never restart theirs', { tags: 'slow' }, async () => {
+  const world = new SeatedWorld()
+  const [, , c] = await world.found()
+  await world.write(c, 'before')
+  world.cutPower('a', 'b')
+  await world.run(2_000)
+  c.group.reform()
+  await world.restart('d', 'e', 'f')
+  await world.write(c, 'after')
+  const joined = []
+  for (const name of 'ab') void world.spawn(name).then(() => joined.push(name))
+  await world.run(7_000)
+  world.partition(['a', 'b'])
+  await world.run(10_000)
+  expect([joined, world.waits.a.remedy]).toEqual([[], expect.stringContaining('begins no other group')])
 })
 
 test('old servers that a re-formed group has invited do not restart theirs while it admits them', async () => {

@@ -64,7 +64,7 @@ describe('a member without `state`, behind the checkpoint of a member with it,',
 })
 
 describe('a member with a log that returns to dedicated servers', () => {
-  const options: JoinOptions = { log, state: undefined }
+  const options: JoinOptions = { servers: 3, log, state: undefined }
 
   async function setUp(work: (world: ServedWorld, client: Application) => Promise<unknown>) {
     const world = new ServedWorld()

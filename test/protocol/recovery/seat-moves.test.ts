@@ -27,6 +27,9 @@ async function restart({ group }: Application, options: JoinOptions = {}): Promi
   return world.spawn(group.self.name, options)
 }
 
+/** Only a group with `quorumMin` admits more than one spare. */
+const spares = (names: string) => Promise.all([...names].map(name => world.spawn(name, { quorumMin: 2 })))
+
 const leaveTogether = (members: readonly Application[], ms = 500) =>
   world.until(Promise.all(members.map(({ group }) => group.leave())), ms)
 
@@ -34,7 +37,7 @@ describe('leavers', () => {
   test('hand their seats to spares before they go', { tags: 'slow' }, async () => {
     const old = await world.found()
     await world.write(old[0], 'one')
-    const [d] = await world.restart('d', 'e', 'f')
+    const [d] = await spares('def')
     await leaveTogether(old)
     await world.write(d, 'two')
     expect(votersIn(d)).toEqual(['d', 'e', 'f'])
@@ -80,7 +83,7 @@ describe('leavers', () => {
   })
 
   test('do not wait if the spares leave too', { tags: 'slow' }, async () => {
-    const members = [...(await world.found()), ...(await world.restart('d', 'e', 'f'))]
+    const members = [...(await world.found()), ...(await spares('def'))]
     await leaveTogether(members, 200)
     expect(members.flatMap(({ errors }) => errors)).toEqual([])
   })
@@ -96,8 +99,8 @@ describe('leavers', () => {
       await world.write(pods[0], writes.at(-1)!)
     }
     for (const servers of [5, 3, 1]) {
-      pods.push(...(await world.restart(...names.slice(pods.length, servers))))
       world.servers = servers
+      pods.push(...(await world.restart(...names.slice(pods.length, servers))))
       for (const i of [...pods.keys()].reverse()) {
         pods[i] = await restart(pods[i])
         await write()
@@ -113,13 +116,13 @@ describe('leavers', () => {
 
 test('servers that return together over a slow link do not crowd out the running group', { tags: 'slow' }, async () => {
   const [a] = await world.found()
-  const spares = [...'defghi']
-  await leaveTogether(await world.restart(...spares))
+  await leaveTogether(await spares('defghi'))
   world.shape({ bytesPerMs: 50 })
   const startMs = world.nowMs
-  await world.restart(...spares)
+  await spares('defghi')
+  await world.run(100)
   expect(world.nowMs - startMs).toBeLessThan(10_000)
-  expect(namesIn(a)).toEqual([...'abc', ...spares])
+  expect(namesIn(a)).toEqual([...'abcdefghi'])
   expect(a.group.stats().exclusions).toBe(0)
 })
 
@@ -224,7 +227,7 @@ describe('a lock', () => {
     }
     const old = await world.found(['a', 'b', 'c'], options)
     await keeps(old[0], async () => old.push(...(await start('de', 5))))
-    const [f, first, h] = await start('fgh', 3)
+    const [f, first, h] = await Promise.all([...'fgh'].map(name => world.spawn(name, { ...options, quorumMin: 2 })))
     await keeps(f, () => leaveTogether(old, 5_000))
     const g = await restart(first, { ...options, servers: 1 })
     await keeps(g, () => leaveTogether([f, h], 5_000))
@@ -237,14 +240,13 @@ describe('a lock', () => {
     tags: 'slow',
   }, async () => {
     const [a] = await world.found()
-    await world.spawn('d')
-    await world.spawn('e')
+    await spares('de')
     const signal = await hold(a)
     world.partition(['a'])
     world.cutPower('b', 'c', 'd', 'e')
     const others = await world.restart('b', 'c')
     // They take the seat of a, and then that of c.
-    others.push(...(await world.restart('d', 'e')))
+    others.push(...(await spares('de')))
     await world.until(others[1].group.leave())
     for (let ms = 0; ms < 1_000; ms += 10) {
       expect(others.filter(({ group }) => group.hasQuorum)).toEqual([])
