@@ -63,12 +63,13 @@ test('old servers for which a re-formed group has no place never restart theirs'
   c.group.reform()
   await world.restart('d', 'e', 'f')
   await world.write(c, 'after')
-  const joined = []
-  for (const name of 'ab') void world.spawn(name).then(() => joined.push(name))
+  // They restart the old group at first, and lose against the new one.
+  const old = await world.restart('a', 'b')
   await world.run(7_000)
   world.partition(['a', 'b'])
   await world.run(10_000)
-  expect([joined, world.waits.a.remedy]).toEqual([[], expect.stringContaining('begins no other group')])
+  expect(old.map(({ group }) => group.hasQuorum)).toEqual([false, false])
+  expect(world.waits.a.remedy).toContain('begins no other group')
 })
 
 test('old servers that a re-formed group has invited do not restart theirs while it admits them', async () => {

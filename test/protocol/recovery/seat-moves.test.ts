@@ -101,7 +101,7 @@ describe('leavers', () => {
     for (const servers of [5, 3, 1]) {
       world.servers = servers
       pods.push(...(await world.restart(...names.slice(pods.length, servers))))
-      for (const i of [...pods.keys()].reverse()) {
+      for (const i of [...names.slice(0, servers).keys()].reverse()) {
         pods[i] = await restart(pods[i])
         await write()
       }
