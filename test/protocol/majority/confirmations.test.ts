@@ -271,6 +271,45 @@ test("half of the packets of the sequencer's link are lost, and calls stay promp
   expect(calls.filter(({ ms }) => ms > 100).length).toBeLessThan(15)
 })
 
+describe('under loss', () => {
+  /** The simulated disks take up to 10 ms, and a request for a confirmation leaves after about 15 ms. */
+  const LATE_MS = 13
+
+  test.for([
+    ['a publish', 10],
+    ['a publish', 40],
+    ['a map write', 10],
+    ['a map write', 40],
+  ] as const)('%s every %i ms is rarely late if one packet in twenty is lost', { tags: 'slow' }, async ([kind, intervalMs]) => {
+    const site = await FeedSite.of({}, { ...PEERS, seed: 1 })
+    const map = await site.until(ReplicatedMap.open(site.publisher.group, 'stock'))
+    const isLate = async () => {
+      const atMs = site.nowMs
+      await (kind === 'a publish' ? site.publish() : map.set('k', atMs))
+      return site.nowMs - atMs > LATE_MS
+    }
+    site.impair({ loss: 0.05 })
+    await site.paced(50, intervalMs, isLate)
+    expect((await site.paced(500, intervalMs, isLate)).filter(Boolean).length).toBeLessThan(10)
+  })
+
+  test('the rounds get extra frames, and lose them again afterwards', async () => {
+    const site = await FeedSite.of({ consumers: 1 }, PEERS)
+    const confirmations = async () =>
+      (await site.census(() => site.paced(20, 15, () => site.publish()))).confirm.packets
+    await site.paced(10, 15, () => site.publish())
+    const usual = await confirmations()
+    const heal = site.cut('publisher', site.ranked[0])
+    const publishing = site.publish()
+    await site.run(1)
+    heal()
+    await site.until(publishing)
+    expect(await confirmations()).toBe(2 * usual)
+    await site.paced(250, 15, () => site.publish())
+    expect(await confirmations()).toBe(usual)
+  })
+})
+
 test('a lone message is ordered at once, also while the last one waits for the disks', async () => {
   const site = await FeedSite.of({ consumers: 1 }, PEERS)
   site.slowDisks(SLOW_DISK_MS)

@@ -21,6 +21,7 @@ import { distance } from '../../../wire/seqno.js'
 import type { AgreedView } from '../../../wire/view-codec.js'
 import type { FeedbackOptions } from '../feedback.js'
 import { Confirmer, type ConfirmerOptions } from './confirmer.js'
+import { Redundancy } from './redundancy.js'
 import { RUNS_MAX, runPackets } from './run-packets.js'
 import type { SeatMajority } from './seat-majority.js'
 
@@ -52,11 +53,13 @@ export class SequencerConfirmations {
   #promptSeq = 0
   readonly #parts: FeedbackOptions
   readonly #options: Options
+  readonly #redundancy: Redundancy
 
   constructor(parts: FeedbackOptions, options: Options) {
     this.#parts = parts
     this.#options = options
-    this.confirmer = parts.rank === 0 ? new Confirmer(parts, options) : undefined
+    this.#redundancy = new Redundancy(parts)
+    this.confirmer = parts.rank === 0 ? new Confirmer(parts, options, this.#redundancy) : undefined
   }
 
   /** Whether the sequencer tells this member of the packets that wait here only when they are durable. */
@@ -84,6 +87,25 @@ export class SequencerConfirmations {
     if (!isAwaited) return
     this.awaitedIndex = index
     if (origin === this.#parts.rank) this.ownAwaitedIndex = index
+  }
+
+  /** Member `rank` has missed packets of this one. */
+  onNack(rank: number): void {
+    if (this.#options.majority.ranks.includes(rank)) this.#redundancy.onLoss()
+  }
+
+  /** Packets have left. Under loss, the seats get a tail probe right behind a lone one. */
+  onSent(): void {
+    const { delivery, out, contacts, rank } = this.#parts
+    // With multicast, the probe would arrive at another socket, and could overtake the packet.
+    if (delivery.totalWaiting !== 1 || !this.#options.sendsCopies) return
+    const seats = this.#options.majority.ranks.filter(seat => seat !== rank).map(seat => contacts.endpoints[seat])
+    this.#redundancy.sendIfLossy(seats, { announce: { last: out.window.last } })
+  }
+
+  /** Tells the sequencer what this member has on disk. */
+  announceStored(stored: tutti.Stored.$Properties): void {
+    if (this.confirmer === undefined) this.#redundancy.send(this.#parts.contacts.endpoints[0], { stored })
   }
 
   /**

@@ -4,6 +4,7 @@ import { distance } from '../../../wire/seqno.js'
 import type { AgreedView } from '../../../wire/view-codec.js'
 import type { FeedbackOptions } from '../feedback.js'
 import { Interests } from './interests.js'
+import type { Redundancy } from './redundancy.js'
 import { RoundGate } from './round-gate.js'
 import { RUNS_MAX, runPackets } from './run-packets.js'
 import type { SeatMajority } from './seat-majority.js'
@@ -50,6 +51,7 @@ interface Recipient {
 export class Confirmer {
   readonly rounds: RoundGate
   readonly #parts: FeedbackOptions
+  readonly #redundancy: Redundancy
   readonly #sendsCopies: boolean
   /** A member that has not been told of so many packets is told at once, so that it keeps no window closed. */
   readonly #untoldMax: number
@@ -75,9 +77,11 @@ export class Confirmer {
   #isForAll = false
   #hasNews = false
 
-  constructor(parts: FeedbackOptions, { view, majority, sendsCopies, reportPackets }: ConfirmerOptions) {
+  constructor(parts: FeedbackOptions, options: ConfirmerOptions, redundancy: Redundancy) {
+    const { view, majority, sendsCopies, reportPackets } = options
     const { delivery, out } = parts
     this.#parts = parts
+    this.#redundancy = redundancy
     this.#sendsCopies = sendsCopies
     this.#untoldMax = reportPackets / 2
     this.#interests = new Interests(view.members.length)
@@ -216,12 +220,12 @@ export class Confirmer {
 
   #send(due: readonly Recipient[]): void {
     if (due.length === 0) return
-    const { contacts, control } = this.#parts
+    const { endpoints } = this.#parts.contacts
     const isMulticast = !this.#sendsCopies && due.length > UNICASTS_MAX
     const recipients = isMulticast ? this.#recipients : due
     // The last run shows a gap to a member that has missed an earlier frame.
     const runs = recipients.reduce((most, each) => Math.max(most, this.#runsLackedBy(each)), 1)
-    control(isMulticast ? null : due.map(({ rank }) => contacts.endpoints[rank]), { confirm: this.#frame(runs) })
+    this.#redundancy.send(isMulticast ? null : due.map(({ rank }) => endpoints[rank]), { confirm: this.#frame(runs) })
     for (const each of recipients) this.#onSent(each)
   }
 
