@@ -319,6 +319,9 @@ describe('the load of the servers', slow, () => {
       const site = await separated(count, new Site(), { ...SERVER, failureTimeoutMs: 600 })
       await site.run(1_000)
       site.shape({ bytesPerMs }, SERVERS)
+      // `messagesIn` would also count the messages of tutti's protocols.
+      let delivered = 0
+      site.groups.client0.on('batch', ({ length }) => (delivered += length))
       const stops = site.clients.map(name => site.flood(name))
       for (let i = 0; i < 80; i++) {
         await site.run(100)
@@ -328,10 +331,17 @@ describe('the load of the servers', slow, () => {
       expect(site.excluded).toEqual([])
       // Each message has 8 kB, and leaves a server once for each other client.
       const capacity = (8 * SERVERS.length * bytesPerMs) / (8 * (count - 1))
-      // Confirmations wait in the same full queues, so the seeds reach from half to two thirds of that.
-      expect(site.groups.client0.stats().messagesIn).toBeGreaterThan(0.4 * capacity)
+      expect(delivered).toBeGreaterThan(capacity / 2)
     },
   )
+
+  test.each([1, 2, 3])('is spread evenly, with seed %i', async seed => {
+    const site = await separated(3, new Site({ seed }))
+    const payload = new Uint8Array(100_000)
+    await site.until(Promise.all(site.clients.map(name => site.groups[name].send(payload))))
+    await site.run(100)
+    for (const name of SERVERS) expect(site.groups[name].stats().relayedBytes).toBeGreaterThan(2 * payload.length)
+  })
 
   test('stays within `bytesPerSecondMax`, and leaves room for their own messages', async () => {
     const site = await separated(4, new Site(), { ...SERVER, bytesPerSecondMax: 500_000 })

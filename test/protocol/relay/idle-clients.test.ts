@@ -147,6 +147,17 @@ describe('messages between clients that have been idle', () => {
     expect(site.excluded).toEqual([])
   })
 
+  test.each([0, 300, 600, 1_200])('a request takes the relay if the link is cut %i ms after one', slow, async ms => {
+    for (const phaseMs of [0, 65, 130]) {
+      const site = await idleSite(2)
+      await site.run(phaseMs)
+      await requestMs(site)
+      await site.run(ms)
+      site.separate(site.clients)
+      expect(await requestMs(site)).toBeLessThan(600)
+    }
+  })
+
   test('a lost last packet arrives, although its tail probes are lost too', slow, async () => {
     const site = await idleSite(4)
     let hasArrived = false
