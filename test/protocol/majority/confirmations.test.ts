@@ -280,7 +280,7 @@ describe('under loss', () => {
     ['a publish', 40],
     ['a map write', 10],
     ['a map write', 40],
-  ] as const)('%s every %i ms is rarely late if one packet in twenty is lost', { tags: 'slow' }, async ([kind, intervalMs]) => {
+  ] as const)('%s every %i ms is rarely late', { tags: 'slow' }, async ([kind, intervalMs]) => {
     const site = await FeedSite.of({}, { ...PEERS, seed: 1 })
     const map = await site.until(ReplicatedMap.open(site.publisher.group, 'stock'))
     const isLate = async () => {
