@@ -31,11 +31,8 @@ import { openUdpNetwork, type UdpNetwork, type UdpNetworkOptions } from './udp-n
  * places.
  */
 const HESITATION_MS_MAX = 2_000
-/**
- * How long a port waits for a member of its host to come over, before it moves there itself. That member needs up to a
- * beacon's interval, a hesitation and a look.
- */
-const PATIENCE_MS = 5_000
+/** How long a port waits for a member of its host to come over, before it moves there itself. */
+const PATIENCE_MS = 3_000
 /** How long a link that is back remains the reason why calls wait: the members have yet to hear each other. */
 const AFTERMATH_MS = 2_000
 /**
@@ -94,6 +91,13 @@ async function openOnceLinked(options: MovingNetworkOptions, peers?: readonly En
 /** Where the other members of the view run. */
 type PeerLocation = 'nowhere' | 'on this host' | 'on other hosts'
 
+/** A member of this host on another interface, which should come over. It has been heard without a break. */
+interface AwaitedNeighbour {
+  readonly at: InterfaceAddress
+  readonly sinceMs: number
+  readonly heardAtMs: number
+}
+
 /**
  * A port that replaces its sockets when they break, or when another address is more likely to reach the group. It stays
  * where it is while other hosts are heard, and treats a link that is down as packet loss.
@@ -116,8 +120,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
   #formerAddress: string | undefined
   /** The interface from which the group is received, and when to move there. */
   #next: { readonly at: InterfaceAddress; readonly atMs: number } | null = null
-  /** When a member of this host that should come over was first and last heard, without a break. */
-  #awaited = { sinceMs: 0, heardAtMs: Number.NEGATIVE_INFINITY }
+  #awaited: AwaitedNeighbour | undefined
   /** The last loss of the link. It has no end while it lasts. */
   #outage: { readonly problem: string; endedAtMs?: number } | undefined
   /** The report of the duplicate address that the port would like to use. */
@@ -147,11 +150,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     this.#handler = handler
     this.#startCurrent(handler)
     attempt(() => this.#ipv6Watch?.tick())
-    this.#stopLooking = everySecond(second => {
-      this.#looking ??= this.#tryLook(second).finally(() => {
-        this.#looking = undefined
-      })
-    })
+    this.#stopLooking = everySecond(second => this.#beginLook(() => this.#look(second)))
     this.#resolver?.follow(this)
   }
 
@@ -167,13 +166,15 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     // Members of one host do not resubscribe, so a switch may have forgotten them by the time that another host joins.
     if (this.#peerLocation === 'on this host' && peerLocation === 'on other hosts')
       this.#quietLooks = Math.min(this.#quietLooks, 1)
-    // The member whose datagram has caused the plan may have come here meanwhile.
-    if (this.#peerLocation === 'nowhere' && peerLocation === 'on this host') this.#next = null
     this.#peerLocation = peerLocation
     this.#resolver?.onView(this.#peerLocation === 'nowhere')
     this.inner.reach(endpoints, packetBytes, takesCopies)
     // Before the start, the view is that of the log.
     if (this.#peerLocation !== 'on other hosts' || this.#handler === undefined) return
+    // A neighbour that has other hosts will not come, and those hosts are on its interface.
+    const at = this.#home === undefined ? this.#awaitedNow()?.at : undefined
+    if (at && endpoints.some(({ address }) => hostOf(address) === at.address))
+      return this.#beginLook(() => this.#follow(at))
     if (!this.inner.at.loopback) this.#home = this.inner.at
     this.#stay()
   }
@@ -225,7 +226,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     this.#handler?.datagram(bytes, from, isMulticast, slab, isLast)
   }
 
-  /** Returns whether the datagram came from another interface. If so, schedules a move to that interface. */
+  /** Schedules a move if the datagram came from another interface. Returns whether to drop the datagram. */
   #planMove(bytes: Uint8Array, { address }: Endpoint): boolean {
     if (this.#interfaces.size > MEMBERS_MAX) this.#interfaces.clear()
     if (!this.#interfaces.has(address))
@@ -239,22 +240,30 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     if (address === at.address && isHostOnly(at) && this.#peerLocation === 'on this host') return false
     // The handler drops such a datagram, and may warn about it.
     if (this.#handler?.isAuthentic?.(bytes) === false) return false
-    if (address === at.address && this.#awaitNeighbour(at)) return false
+    if (address === at.address && !isHostOnly(at) && !isHostOnly(this.inner.at)) return this.#meetNeighbour(at)
     this.#next ??= { at, atMs: performance.now() + Math.random() * HESITATION_MS_MAX }
     return true
   }
 
   /**
-   * Returns whether a member of this host at `at` should come here instead. If both moved, they could swap places for
-   * ever, so the one with the higher address moves. If it stays, it has named its interface, or has met other hosts.
+   * Meets a member of this host that uses the interface `at`. If both moved, they could swap places for ever. So only
+   * the one with the higher address moves, at once. If it stays, it has named its interface, and the other one follows.
+   * Meanwhile they hear each other, so that neither founds a second group. Returns whether to drop the datagram.
    */
-  #awaitNeighbour(at: InterfaceAddress): boolean {
-    const current = this.inner.at
-    if (isHostOnly(at) || isHostOnly(current) || at.address < current.address) return false
-    const nowMs = performance.now()
-    const { sinceMs, heardAtMs } = this.#awaited
-    this.#awaited = { sinceMs: nowMs < heardAtMs + PRESENT_MS ? sinceMs : nowMs, heardAtMs: nowMs }
-    return nowMs < this.#awaited.sinceMs + PATIENCE_MS
+  #meetNeighbour(at: InterfaceAddress): boolean {
+    if (at.address > this.inner.at.address) {
+      const nowMs = performance.now()
+      const sinceMs = this.#awaitedNow()?.sinceMs ?? nowMs
+      this.#awaited = { at, sinceMs, heardAtMs: nowMs }
+      if (nowMs < sinceMs + PATIENCE_MS) return this.#next !== null
+    }
+    this.#beginLook(() => this.#follow(at))
+    // A joiner asks again from its new place.
+    return this.#view.isLost
+  }
+
+  #awaitedNow(): AwaitedNeighbour | undefined {
+    return this.#awaited && performance.now() < this.#awaited.heardAtMs + PRESENT_MS ? this.#awaited : undefined
   }
 
   #mayMoveTo(at: InterfaceAddress): boolean {
@@ -293,10 +302,17 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     return current ?? null
   }
 
+  /** Does nothing while another look is under way. */
+  #beginLook(look: () => Promise<void>): void {
+    this.#looking ??= this.#tryLook(look).finally(() => {
+      this.#looking = undefined
+    })
+  }
+
   /** The next look tries again. Even the list of interfaces can fail, while the process has no free file descriptor. */
-  async #tryLook(second: number): Promise<void> {
+  async #tryLook(look: () => Promise<void>): Promise<void> {
     try {
-      await this.#look(second)
+      await look()
       this.#failedLooks = 0
     } catch (error) {
       if (!(error instanceof NoLink) && ++this.#failedLooks === FAILED_LOOKS) this.#handler?.failed(error as Error)
@@ -318,10 +334,7 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     // If a socket leaves by an address that is gone, Linux keeps the device in the group, and never reports it again.
     if (isUp && isRenewalDue && needsSwitch) this.inner.memberships?.renew()
     this.#listenElsewhere()
-    if (this.#next !== null && performance.now() >= this.#next.atMs) {
-      this.#home = this.#next.at
-      return this.#moveTo(this.#home)
-    }
+    if (this.#next !== null && performance.now() >= this.#next.atMs) return this.#follow(this.#next.at)
     if (!this.#mayBeMisplaced(isUp, quietLooks > 0)) return
     const best = await addressFor(this.#udpOptions, this.#home)
     if (best.family !== at.family) return
@@ -348,6 +361,13 @@ class MovingNetwork extends NetworkDecorator<UdpNetwork> {
     const { at } = this.inner
     // Every link has a link-local IPv6 address before it has any other, even the link to a container.
     return !isUp || (knowsHosts ? isQuiet : isHostOnly(at) || (at.family === 6 && isLinkLocal(at)))
+  }
+
+  /** Moves to an interface from which the group has been heard. */
+  #follow(at: InterfaceAddress): Promise<void> {
+    this.#home = at
+    this.#awaited = undefined
+    return this.#moveTo(at)
   }
 
   async #moveTo(at: InterfaceAddress): Promise<void> {

@@ -290,4 +290,17 @@ describe.runIf(isPossible)('members with a secret on a host with two networks (r
     )
     expect([...new Set(later)]).toEqual([settled])
   })
+
+  test.each([[[]], [['--no-addons']]])('follow the one that has met another host, with the flags %j', async flags => {
+    const { first, second } = twoHosts()
+    const a = await shows(talker(first, { name: 'a', secret: SECRET }, ...flags), 'view of 1')
+    const far = await shows(talker(second, { name: 'far', secret: SECRET }), 'hears a')
+    first.sh('ip route delete default')
+    plug(first, 'eth1', '10.1.1')
+    const b = talker(first, { name: 'b', secret: SECRET }, ...flags)
+    await Promise.all([shows(b, 'hears far'), shows(far, 'hears b')])
+    await delay(3_000)
+    await showsAgain(far, 'hears b')
+    expect(a.output().split('view of 3').slice(1).join()).not.toMatch(/view of [12]/)
+  })
 })
