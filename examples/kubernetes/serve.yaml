@@ -25,7 +25,7 @@ spec:
           command: [node_modules/.bin/tutti, serve, orders]
           args: ["--servers=$(SERVERS)", "--peers=orders-peers", "--log=/data/log", "--http=0.0.0.0:7476"]
           env:
-            - { name: SERVERS, value: "3" }
+            - { name: SERVERS, value: "orders-0,orders-1,orders-2" }
             - name: TUTTI_SECRET
               valueFrom:
                 secretKeyRef: { name: orders, key: secret }

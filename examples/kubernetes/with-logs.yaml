@@ -4,7 +4,7 @@ metadata:
   name: orders
 spec:
   serviceName: orders-peers
-  replicas: 3
+  replicas: 3 # or more, also by an autoscaler
   podManagementPolicy: Parallel # the first pod is not ready until the others run
   selector:
     matchLabels: { app: orders }
@@ -13,19 +13,22 @@ spec:
       labels: { app: orders }
     spec:
       securityContext: { fsGroup: 1000 } # lets a user other than root write to the volume
-      affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: { app: orders }
+      topologySpreadConstraints: # each server has its own node, and further replicas run anywhere
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          minDomains: 3
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchLabels: { app: orders }
+            matchExpressions:
+              - { key: apps.kubernetes.io/pod-index, operator: In, values: ["0", "1", "2"] }
       containers:
         - name: orders
           image: registry.example.com/orders:1
           command: [node, member.mjs]
           env:
             - { name: PEERS, value: orders-peers }
-            - { name: SERVERS, value: "3" }
+            - { name: SERVERS, value: "orders-0,orders-1,orders-2" }
             - { name: LOG_DIR, value: /data/log }
             - name: POD_NAME
               valueFrom:

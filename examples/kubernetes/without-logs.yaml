@@ -1,32 +1,36 @@
 apiVersion: apps/v1
-kind: Deployment
+kind: StatefulSet # a Deployment would replace a pod that may still be running
 metadata:
   name: orders
 spec:
-  replicas: 3
-  minReadySeconds: 10
-  strategy:
-    rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } # with a fourth pod, 2 would be no majority
+  serviceName: orders-peers
+  replicas: 3 # or more, also by an autoscaler
+  podManagementPolicy: Parallel # the first pod is not ready until the others run
   selector:
     matchLabels: { app: orders }
   template:
     metadata:
       labels: { app: orders }
     spec:
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
+      topologySpreadConstraints: # each server has its own node, and further replicas run anywhere
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          minDomains: 3
           whenUnsatisfiable: DoNotSchedule
-          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: { app: orders }
+            matchExpressions:
+              - { key: apps.kubernetes.io/pod-index, operator: In, values: ["0", "1", "2"] }
       containers:
         - name: orders
           image: registry.example.com/orders:1
           command: [node, member.mjs]
           env:
             - { name: PEERS, value: orders-peers }
-            - { name: SERVERS, value: "3" }
+            - { name: SERVERS, value: "orders-0,orders-1,orders-2" }
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
             - name: TUTTI_SECRET
               valueFrom:
                 secretKeyRef: { name: orders, key: secret }
@@ -38,6 +42,7 @@ spec:
           readinessProbe:
             httpGet: { path: /healthz, port: status }
             periodSeconds: 2
+            successThreshold: 5
           livenessProbe:
             httpGet: { path: /livez, port: status }
             timeoutSeconds: 5
