@@ -14,7 +14,7 @@ import { FOUNDING_CHECKERS, FoundingAuditor } from './founding-auditor.js'
 import { describe, type Observation, type Recorded } from './history.js'
 import { LOCK_CHECKERS, LockAuditor } from './lock-auditor.js'
 import { LOSS_CHECKERS, LossAuditor } from './loss-auditor.js'
-import type { ClusterOptions, DeployedOptions } from './options.js'
+import { type DeployedOptions, limitsVoters } from './options.js'
 import { type Application, type ClusterSite, HostProcess } from './process.js'
 import { LAGGARD_CHECKERS, PROGRESS_CHECKERS, ProgressMonitor, type TimedWrite } from './progress.js'
 import { Timeline } from './timeline.js'
@@ -102,7 +102,7 @@ export class SimCluster<App extends Application = Application> {
   readonly #upgrades: SeededRandom
   #oldStarts = 0
 
-  constructor(seed: number, options: ClusterOptions, plan: ClusterPlan<App>) {
+  constructor(seed: number, options: DeployedOptions, plan: ClusterPlan<App>) {
     const { group, network } = plan
     const { peers } = options
     const ofClients = new SeededRandom(seed).fork().fork().fork().fork().fork().fork()
@@ -130,7 +130,7 @@ export class SimCluster<App extends Application = Application> {
       this.#hosts.set(name, { release: (old.includes(name) && options.release) || THIS_RELEASE, starts: 0 })
   }
 
-  get options(): ClusterOptions {
+  get options(): DeployedOptions {
     return this.#site.options
   }
 
@@ -214,7 +214,9 @@ export class SimCluster<App extends Application = Application> {
   }
 
   /** Changes options of the processes that start from now on. */
-  configure(change: Pick<DeployedOptions, 'servers' | 'confirm' | 'failureTimeoutMs'>): void {
+  configure(
+    change: Pick<DeployedOptions, 'servers' | 'roster' | 'hasFurtherVoters' | 'confirm' | 'failureTimeoutMs'>,
+  ): void {
     this.note(`new processes have ${JSON.stringify(change)}`)
     this.#site.options = { ...this.options, ...change }
   }
@@ -290,6 +292,12 @@ export class SimCluster<App extends Application = Application> {
       if (host.process.isOld) this.#oldStarts++
       host.application = this.#plan.run(host.process)
     }
+  }
+
+  /** Starts a process on a new host. It is a client if `servers` leaves no vote for it. */
+  startFurther(host: string, release?: Release): void {
+    if (limitsVoters(this.options)) this.#site.clients.push(host)
+    this.start([host], release)
   }
 
   /** Kills the processes of these hosts. */
@@ -406,9 +414,10 @@ export class SimCluster<App extends Application = Application> {
   /** How many of these processes must vote. In a group with logs, only members with a log can. */
   #votersOf(processes: readonly HostProcess[]): number {
     const { votersMax = Infinity, servers = Infinity } = this.options
-    const logged = processes.filter(({ options }) => options.log !== undefined)
-    const able = logged.length > 0 ? logged : processes.filter(({ options }) => options.voter !== false)
-    return Math.min(able.length, votersMax, logged.length > 0 ? servers : Infinity)
+    const able = processes.filter(({ isClient }) => !isClient)
+    const logged = able.filter(({ options }) => options.log !== undefined)
+    const places = logged.length > 0 || limitsVoters(this.options) ? servers : Infinity
+    return Math.min(logged.length || able.length, votersMax, places)
   }
 
   get #isUpgrading(): boolean {

@@ -1,6 +1,7 @@
 import type { SeededRandom } from '../../src/sim/random.js'
 import type { SimCluster } from './cluster.js'
 import type { ClusterFault } from './fault-kinds.js'
+import { limitsVoters } from './options.js'
 import { probeChannelOf } from './progress.js'
 
 /** The procedures of docs/operations, each followed by its way back, so that the same hosts run in the end. */
@@ -76,8 +77,9 @@ export class Moves implements Record<Move, () => Promise<void>> {
     const cutsPower = this.#site.allowed(['power cut']).length > 0 && this.#site.random.chance(0.5)
     await this.#site.watch(async () => {
       cluster.configure({ servers: fewer })
-      // An orchestrator gives the new value to all servers.
-      await this.#roll(this.#site.random.chance(0.5) ? this.#servers : staying)
+      // An orchestrator gives the new value to all servers. The group then has room for only one beyond that value.
+      const rollsAll = this.#site.random.chance(0.5) && (going.length === 1 || !limitsVoters(cluster.options))
+      await this.#roll(rollsAll ? this.#servers : staying)
       // The highest stated value applies, also that of a member without a log.
       await this.#roll(
         cluster.hosts.filter(host => !this.#servers.includes(host) && cluster.process(host)!.options.voter !== false),
@@ -95,10 +97,8 @@ export class Moves implements Record<Move, () => Promise<void>> {
   'surge deployment'(): Promise<void> {
     const successors = this.#servers.map(successorOf)
     return this.#site.watch(async () => {
-      await this.#add(successors)
-      await this.#retire(this.#servers)
-      await this.#add(this.#servers)
-      await this.#retire(successors)
+      await this.#replace(this.#servers, successors)
+      await this.#replace(successors, this.#servers)
     })
   }
 
@@ -123,13 +123,25 @@ export class Moves implements Record<Move, () => Promise<void>> {
       // The manual allows the loss of what the old servers would write meanwhile.
       await cluster.sim.run(this.#site.random.pick([0, 1_000, 1_000]))
       connect()
-      await this.#until(
-        'the old servers have not joined',
-        () => cluster.isInOneView,
-        ms => cluster.sim.run(ms),
-      )
-      await this.#retire(successors)
+      const isSettled = (): boolean => cluster.isInOneView || this.#isFullAt(survivor)
+      const awaitOld = (): Promise<void> =>
+        this.#until('the old servers have not joined', isSettled, ms => cluster.sim.run(ms))
+      for (const successor of successors) {
+        await awaitOld()
+        await this.#retire([successor])
+      }
+      await awaitOld()
     })
+  }
+
+  /** Whether only that host's group has a quorum, and has no place for another server. */
+  #isFullAt(host: string): boolean {
+    const cluster = this.#cluster
+    const { lineage } = cluster.process(host)!.group!.view
+    const working = serversOf(cluster).flatMap(each => cluster.process(each)!.group ?? [])
+    const lineages = working.filter(({ hasQuorum }) => hasQuorum).map(({ view }) => view.lineage)
+    const isFull = limitsVoters(cluster.options) && lineages.length > cluster.options.servers!
+    return isFull && lineages.every(each => each === lineage)
   }
 
   /** One server holds a lock while the others restart, perhaps with a higher timeout. Then its only partner stalls. */
@@ -155,11 +167,13 @@ export class Moves implements Record<Move, () => Promise<void>> {
     return this.#cutPower(this.#site.random.pick(['a deaf server', 'a deaf server', 'slow disks'] as const))
   }
 
-  /** Each server's host runs a second one. Two hosts lose power, one after the other. */
+  /** Each server's host runs a second one, which takes `quorumMin`. Two hosts lose power, one after the other. */
   'shared hosts'(): Promise<void> {
     const cluster = this.#cluster
     for (const host of this.#servers) cluster.sim.shareAddress(successorOf(host), host)
+    const { hasFurtherVoters } = cluster.options
     return this.#site.watch(async () => {
+      cluster.configure({ hasFurtherVoters: true })
       await this.#add(this.#servers.map(successorOf))
       for (const host of this.#servers.slice(0, 2)) {
         await this.#site.work(SPREAD_MS)
@@ -168,6 +182,7 @@ export class Moves implements Record<Move, () => Promise<void>> {
         await this.#add([host, successorOf(host)])
       }
       await this.#retire(this.#servers.map(successorOf))
+      cluster.configure({ hasFurtherVoters })
     })
   }
 
@@ -200,6 +215,15 @@ export class Moves implements Record<Move, () => Promise<void>> {
     cluster.heal()
     await this.#until(`${holder} has not joined`, () => cluster.isReady(holder))
     await cluster.locks.holding(cluster.process(holder)!)
+  }
+
+  /** Starts the new servers before it stops the old ones: one at a time, unless the group has room for all. */
+  async #replace(old: readonly string[], added: readonly string[]): Promise<void> {
+    const surge = limitsVoters(this.#cluster.options) ? 1 : old.length
+    for (let i = 0; i < old.length; i += surge) {
+      await this.#add(added.slice(i, i + surge))
+      await this.#retire(old.slice(i, i + surge))
+    }
   }
 
   async #roll(hosts: readonly string[]): Promise<void> {

@@ -38,7 +38,14 @@ export interface ClusterOptions extends CongestionOptions {
 
 /** The options for the processes that start now. An operator may have changed them. */
 export interface DeployedOptions extends ClusterOptions {
-  readonly failureTimeoutMs?: number
+  readonly failureTimeoutMs?: number | undefined
+  /** The names of the `servers`, which the members then pass in place of their number. */
+  readonly roster?: readonly string[] | undefined
+  /**
+   * More processes may vote than `servers` says, so they accept the risk with `quorumMin`. Default: if there are
+   * followers.
+   */
+  readonly hasFurtherVoters?: boolean | undefined
 }
 
 /** The simulated network resolves it. */
@@ -102,18 +109,28 @@ export function sizeOf({ votersMax, servers }: ClusterOptions, random: SeededRan
   return votersMax === undefined ? (servers ?? random.pick(sizes)) : votersMax + 1 + random.below(4)
 }
 
+const acceptsFurtherVoters = ({ votersMax, hasFurtherVoters }: DeployedOptions): boolean =>
+  hasFurtherVoters ?? votersMax !== undefined
+
+/** Whether the group admits only `servers` voters and one standby. */
+export const limitsVoters = (options: DeployedOptions): boolean =>
+  options.servers !== undefined && !acceptsFurtherVoters(options)
+
 /** Whether the servers that a new lineage waits for are all processes that can vote, so that no merge can lose data. */
-export const hasAllStakeholders = ({ servers, votersMax }: ClusterOptions, hasLogs: boolean): boolean =>
-  servers !== undefined && !hasLogs && votersMax === undefined
+export const hasAllStakeholders = (options: DeployedOptions, hasLogs: boolean): boolean =>
+  limitsVoters(options) && !hasLogs
 
 /** Combines the options of the cluster with an application's own. */
 export function joinOptionsOf(cluster: DeployedOptions, own: JoinOptions): JoinOptions {
-  const { logs, votersMax, servers, confirm, failureTimeoutMs = own.failureTimeoutMs } = cluster
+  const { logs, votersMax, confirm, failureTimeoutMs = own.failureTimeoutMs } = cluster
+  const servers = cluster.roster ?? cluster.servers
   const peers = cluster.peers ? [PEERS_NAME] : undefined
   const options = { ...(logs && { log: { dir: 'log' } }), peers, votersMax, servers, ...own, failureTimeoutMs }
   // Each process has a host of its own, so a group without a size must accept the risk.
   if (options.servers === undefined)
     return { ...options, quorumMin: options.quorumMin ?? (own.byzantine ? undefined : 1) }
-  // `servers` implies `expect` and `quorumMin`.
-  return { ...options, ...(options.log && { confirm }), expect: undefined, quorumMin: undefined }
+  // `servers` implies `expect` and `quorumMin`. Stating the latter lifts the limit on the voters.
+  const isStated = acceptsFurtherVoters(cluster) && options.voter !== false
+  const quorumMin = isStated && typeof options.servers === 'number' ? majorityOf(options.servers) : undefined
+  return { ...options, ...(options.log && { confirm }), expect: undefined, quorumMin }
 }

@@ -36,7 +36,7 @@ export interface ClusterSite {
   readonly group: string
   readonly sharesClock?: boolean | undefined
   /** The hosts that the cluster has added as clients. */
-  readonly clients: readonly string[]
+  readonly clients: string[]
   readonly barriers: ClientBarriers | undefined
   readonly losses: LossAuditor
   readonly foundings: { watch(process: HostProcess, port: SimNetworkPort): void }
@@ -85,6 +85,12 @@ export class HostProcess {
   /** Whether it runs the older build. */
   get isOld(): boolean {
     return this.release !== THIS_RELEASE
+  }
+
+  /** Whether it can never vote: it has `voter: false`, or its `servers` lists only other names. */
+  get isClient(): boolean {
+    const { voter, servers, name } = this.options
+    return voter === false || (Array.isArray(servers) && !servers.includes(name))
   }
 
   /** Whether it can make a call now: it has joined, and is neither paused nor leaving. */

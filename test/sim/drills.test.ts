@@ -112,7 +112,7 @@ describe('the group keeps working through a drill', { tags: 'slow' }, () => {
     expect(await violationsOf(drill.then(() => cluster.heal()))).toEqual([])
   })
 
-  test.each<Move>(['surge deployment', 'scaling in and out', 'maintenance', 'power cut', 'shared hosts'])(
+  test.each<Move>(['surge deployment', 'scaling in and out', 're-form', 'maintenance', 'power cut', 'shared hosts'])(
     '%s',
     async move => expect(await play(move)).toEqual([]),
   )

@@ -182,7 +182,8 @@ class BackpressureRun {
   async #join(restoresSlowly: boolean): Promise<Shop | undefined> {
     const name = `j${++this.#joiners}`
     if (restoresSlowly) this.#slowJoiners.add(name)
-    const joiner = this.#start(name)
+    this.#cluster.startFurther(name)
+    const joiner = this.#member(name)
     this.#membersMax = Math.max(this.#membersMax, ++this.#members)
     return (await joiner.started) ? joiner : undefined
   }

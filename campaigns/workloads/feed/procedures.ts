@@ -7,6 +7,7 @@ import type { SeededRandom } from '../../../src/sim/random.js'
 import { THIS_RELEASE } from '../../../src/sim/release.js'
 import type { SimCluster } from '../../cluster/cluster.js'
 import type { Exemption } from '../../cluster/faults.js'
+import { limitsVoters } from '../../cluster/options.js'
 import type { PublishCall } from './history.js'
 import type { LogModel } from './log-model.js'
 import type { Servers } from './servers.js'
@@ -110,13 +111,15 @@ export class Procedures implements Record<Procedure, () => Promise<void>> {
     for (const host of this.#all) await this.#restart(host, () => this.#cluster.sim.move(host))
   }
 
-  /** The old servers may be told to leave as soon as the new ones have joined. */
+  /** One server at a time, unless the group has followers. An old one may leave as soon as the new one has joined. */
   async 'move to new servers'(): Promise<void> {
     const old = this.#all
-    const added = old.map(() => this.#servers.add())
-    await (this.#random.chance(0.3) ? this.#untilHealthy(added) : this.#servers.untilJoined(added))
-    await this.#retire(old)
-    await this.#untilHealthy(added)
+    for (const leavers of limitsVoters(this.#cluster.options) ? old.map(host => [host]) : [old]) {
+      const added = leavers.map(() => this.#servers.add())
+      await (this.#random.chance(0.3) ? this.#untilHealthy(added) : this.#servers.untilJoined(added))
+      await this.#retire(leavers)
+    }
+    await this.#untilHealthy(this.#servers.hosts)
   }
 
   /** Adds two servers, and then removes two of the old ones. */

@@ -44,7 +44,8 @@ export async function runSchedule(schedule: Schedule): Promise<Run> {
 
 /** Like `runSchedule`, and also gives the lines of the run. */
 export async function playSchedule(schedule: Schedule): Promise<Run & RunAccount> {
-  const cluster: SimCluster<Actor> = new SimCluster(schedule.seed, schedule, {
+  const options = { ...schedule, hasFurtherVoters: schedule.members.length > (schedule.servers ?? Infinity) }
+  const cluster: SimCluster<Actor> = new SimCluster(schedule.seed, options, {
     group: 'simulated',
     hosts: schedule.members.map(({ name }) => name),
     run: process => actors.find(({ name }) => name === process.host)!.run(process),

@@ -43,10 +43,11 @@ export class Deployment {
   #isHealthy = true
 
   constructor(seed: number, options: ClusterOptions, plan: OutagePlan) {
-    const { servers, hasWitness, latencyMs, reusesPorts } = plan
+    const { servers, hasWitness, hasFurtherVoters, latencyMs, reusesPorts } = plan
+    const deployed = { ...options, hasFurtherVoters }
     const stage: OutageStage = { plan, calls: 0, record: (process, observation) => this.note(observation, process) }
     this.plan = plan
-    this.cluster = new SimCluster(seed, options, {
+    this.cluster = new SimCluster(seed, deployed, {
       group: 'shop',
       hosts: namesOf(servers),
       run: process => {

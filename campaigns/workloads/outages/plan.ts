@@ -15,6 +15,8 @@ export interface OutagePlan extends OutageScope {
   readonly clients: number
   /** Hosts beyond `servers`, which start after the founding. */
   readonly extraPods: number
+  /** Any number of hosts may vote. With `servers`, that takes `quorumMin`. */
+  readonly hasFurtherVoters: boolean
   /** Each process has a new name, as without the option `name`. Otherwise it has that of its host. */
   readonly hasNewNames: boolean
   /** A process gets the port of the last one on its host, as it does unless another program has taken it. */
@@ -33,11 +35,10 @@ export function planOf(random: SeededRandom, options: ClusterOptions): OutagePla
   // Without a stated size, each empty log may found a history of its own.
   const otherSize = hasLogs ? 'quorumMin' : random.pick(['quorumMin', 'none', 'none'] as const)
   const size = options.servers !== undefined || random.chance(hasLogs ? 0.8 : 0.6) ? 'servers' : otherSize
-  const plan: OutagePlan = {
+  const drawn: Omit<OutagePlan, 'hasFurtherVoters' | 'hasAllStakeholders'> = {
     servers,
     size,
     hasLogs,
-    hasAllStakeholders: size === 'servers' && hasAllStakeholders({ ...options, servers }, hasLogs),
     hasUpgrade: release !== undefined && upgrade,
     hasWitness: servers > 2 && random.chance(0.25),
     isServed: false,
@@ -55,6 +56,12 @@ export function planOf(random: SeededRandom, options: ClusterOptions): OutagePla
     latencyMs: random.chance(0.2) ? [2, 10] : [0.05, 0.5],
     outages: random.pick([2, 3, 4]),
     failureTimeoutMs: hasLogs && size === 'servers' && random.chance(0.3) ? 2_500 : undefined,
+  }
+  const hasFurtherVoters = size !== 'servers' || drawn.extraPods > 0
+  const plan = {
+    ...drawn,
+    hasFurtherVoters,
+    hasAllStakeholders: hasAllStakeholders({ servers, hasFurtherVoters }, hasLogs),
   }
   const mayBeServed = plan.hasWitness && hasLogs && size === 'servers'
   return mayBeServed && random.chance(0.5) ? { ...plan, isServed: true, clients: Math.max(1, plan.clients) } : plan

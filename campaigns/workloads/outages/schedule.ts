@@ -132,7 +132,9 @@ export class OutageSchedule {
 
   get #possible(): OutageFault[] {
     const { plan, voters, takesBlankDisk, cluster } = this.#site
-    const mayGrow = takesBlankDisk && voters.length < plan.servers + plan.extraPods + GROWTH_MAX
+    // Only a standby with a log may stay.
+    const further = plan.hasFurtherVoters ? plan.extraPods + GROWTH_MAX : Number(plan.hasLogs)
+    const mayGrow = takesBlankDisk && voters.length < plan.servers + further
     const hasOld = cluster.processes.some(({ isOld }) => isOld)
     const isPossible: Partial<Record<OutageFault, boolean>> = {
       replacement: takesBlankDisk,

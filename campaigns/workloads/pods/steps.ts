@@ -42,10 +42,12 @@ export const STEPS: Readonly<Record<string, PodStep>> = {
     async act(pods) {
       const old = pods.pods('server')
       if (pods.random.chance(0.6)) pods.pause(old[0], pods.random.pick([500, 1_200, 2_500]))
+      const added: string[] = []
       for (const pod of old) {
-        pods.replace(pod)
+        added.push(pods.replace(pod))
         await pods.wait(0, 0, 100, 400)
       }
+      if (pods.plan.form === 'deployment') return retireInTurn(pods, old, added)
       await pods.settle()
       await Promise.all(old.map(pod => pods.delete(pod)))
     },
@@ -63,17 +65,18 @@ export const STEPS: Readonly<Record<string, PodStep>> = {
     },
   },
 
-  /** The first new server waits behind a late network policy. The second one reaches both it and the group. */
+  /** A replacement waits behind a late network policy. A second new server reaches both it and the group. */
   'stray server': {
     isFor: form => form === 'deployment',
     async act(pods) {
+      await pods.delete(pods.random.pick(pods.pods('server')))
       const stray = pods.start('server')
       pods.delayPolicy(stray, 8_000, 'both ways')
       await pods.wait(1_000, 6_000)
       if (pods.random.chance(0.5)) pauseCoordinator(pods, 1_200)
       const second = pods.start('server')
       await pods.settle()
-      for (const pod of [stray, second]) await pods.delete(pod)
+      await pods.delete(pods.random.pick([stray, second]))
     },
   },
 
@@ -218,6 +221,15 @@ export const STEPS: Readonly<Record<string, PodStep>> = {
       await Promise.all(added.map(pod => pods.delete(pod)))
     },
   },
+}
+
+/** A group with `servers` admits one new pod whenever an old one has gone. */
+async function retireInTurn(pods: Orchestrator, old: readonly string[], added: readonly string[]): Promise<void> {
+  const { cluster } = pods
+  for (const [i, pod] of old.entries()) {
+    await cluster.sim.runUntil(() => added.filter(each => cluster.isReady(each)).length > i, ENTRY_MS)
+    await pods.delete(pod)
+  }
 }
 
 async function changeBarriers(pods: Orchestrator): Promise<void> {

@@ -51,7 +51,7 @@ class RequestsRun implements RequestsStage {
       own: {
         join: {
           weight: 4,
-          inflict: () => this.#cluster.start([namesOf(this.#cluster.hosts.length + 1).at(-1)!], options.release),
+          inflict: () => this.#cluster.startFurther(namesOf(this.#cluster.hosts.length + 1).at(-1)!, options.release),
         },
       },
     })

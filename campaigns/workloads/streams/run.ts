@@ -54,7 +54,7 @@ class StreamsRun implements StreamsStage {
       own: {
         join: {
           weight: 4,
-          inflict: () => this.#cluster.start([namesOf(this.#cluster.hosts.length + 1).at(-1)!], options.release),
+          inflict: () => this.#cluster.startFurther(namesOf(this.#cluster.hosts.length + 1).at(-1)!, options.release),
         },
       },
     })
