@@ -23,6 +23,7 @@ jobs:
           - recovery
           - outages
           - pods
+          - replicas
           - calls
           - streams
           - topics

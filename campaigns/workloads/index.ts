@@ -11,6 +11,7 @@ import type { ScheduleOptions } from './messages/schedule.js'
 import { outagesWorkload } from './outages/run.js'
 import { podsWorkload } from './pods/run.js'
 import { recoveryWorkload } from './recovery/run.js'
+import { replicasWorkload } from './replicas/run.js'
 import { requestsWorkload } from './requests/run.js'
 import { shardsWorkload } from './shards/run.js'
 import { stateWorkload } from './state/run.js'
@@ -27,6 +28,7 @@ export const WORKLOAD_OF = {
   outages: outagesWorkload,
   lineages: lineagesWorkload,
   pods: podsWorkload,
+  replicas: replicasWorkload,
   calls: callsWorkload,
   streams: streamsWorkload,
   topics: topicsWorkload,

@@ -33,6 +33,7 @@ const IMPOSSIBLE = {
   recovery: ['--no-logs'],
   feed: ['--no-logs'],
   lineages: ['--logs', '--voters-max'],
+  replicas: ['--voters-max'],
 }
 
 /** By workload: the variants that would repeat another one, because it always has logs, or three servers. */

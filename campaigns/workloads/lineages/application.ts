@@ -3,6 +3,7 @@ import type { TuttiError } from '../../../src/base/errors.js'
 import type { GroupState } from '../../../src/base/types.js'
 import type { ReplicatedMap } from '../../../src/recipes/map.js'
 import type { Waiting } from '../../../src/runtime/wait-monitor.js'
+import { isRefusalOfLeaver } from '../../cluster/faults.js'
 import type { HostProcess } from '../../cluster/process.js'
 import { RecordingApplication, type RecordingStage } from '../../cluster/recording-application.js'
 import type { LineageObservation, Store } from './history.js'
@@ -18,8 +19,10 @@ export interface LineageStage extends RecordingStage<LineageObservation> {
 /** A fault may leave a call without a result. */
 const OF_FAULTS = ['ERR_TUTTI_FATE_UNKNOWN', 'ERR_TUTTI_EXCLUDED']
 
-/** One server. It writes to its stores and takes a lock, and records each write that leaves one of its copies. */
+/** One member. It writes to its stores and takes a lock, and records each write that leaves one of its copies. */
 export class StoreUser extends RecordingApplication<LineageObservation, LineageStage> {
+  /** The last reason for which a call has waited since the member's last view. */
+  waitsFor: Waiting['reason'] | undefined
   /** By store: the writes that this process has. */
   readonly #held: Record<Store, Set<number>> = { map: new Set(), state: new Set() }
   #map: ReplicatedMap<number> | undefined
@@ -62,19 +65,25 @@ export class StoreUser extends RecordingApplication<LineageObservation, LineageS
   }
 
   #call(call: Promise<unknown>): void {
-    void this.track(call.catch((error: TuttiError) => OF_FAULTS.includes(error.code) || this.onFailed(error)))
+    const isExpected = (error: TuttiError): boolean =>
+      OF_FAULTS.includes(error.code) || isRefusalOfLeaver(error, this.process)
+    void this.track(call.catch(error => isExpected(error) || this.onFailed(error)))
   }
 
   async #open(): Promise<void> {
     const { process, stage } = this
     const witness = process.host === stage.witness
     const state = !witness && stage.stores.includes('state') ? this.#state() : undefined
-    const waiting = ({ remedy }: Waiting): void => this.note({ type: 'note', text: `waits: ${remedy}` })
+    const waiting = ({ call, reason, remedy }: Waiting): void => {
+      this.waitsFor = reason
+      this.note({ type: 'note', text: `${call} waits (${reason}): ${remedy}` })
+    }
     const group = await process.join({ witness, state, waiting })
     group.on('waiting', waiting).on('error', error => this.onFailed(error))
-    group.on('view', ({ id, lineage, members }) =>
-      this.note({ type: 'note', text: `view ${id} of ${lineage}: ${members.map(each => each.name)}` }),
-    )
+    group.on('view', ({ id, lineage, members }) => {
+      this.waitsFor = undefined
+      this.note({ type: 'note', text: `view ${id} of ${lineage}: ${members.map(each => each.name)}` })
+    })
     group.on('message', message => state && this.#held.state.add(Number(message.text())))
     if (witness) return
     if (stage.stores.includes('map')) {
