@@ -17,7 +17,9 @@ async function check(row: Row, form: FormName, seed: number): Promise<void> {
   const cell = cellOf(row, form)
   const reports = async () => (cell.is === 'reported' ? (await warningsOf(cell.code)).length : 0)
   const before = await reports()
-  const playing = row.play(new Site({ ...FORMS[form], ...(row.spansHosts && { isOneHost: false }) }, seed))
+  const isSpread = row.spansHosts && FORMS[form].isOneHost
+  const spread = { isOneHost: false, optionsOf: () => ({ secret: false as const }) }
+  const playing = row.play(new Site({ ...FORMS[form], ...(isSpread && spread) }, seed))
   if (cell.is === 'refused')
     return expect(playing).rejects.toMatchObject({
       code: cell.code,

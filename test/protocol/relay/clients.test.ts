@@ -132,6 +132,18 @@ describe('clients that reach each other', () => {
 })
 
 describe('faults', () => {
+  test.each([1, 2])('a slow server of rank %i delays no write of a relayed client', slow, async rank => {
+    const site = await new Site().addServers()
+    const names = clientNames(3)
+    site.separate(names)
+    await site.addClients(names)
+    const { name: laggard } = site.groups.a.view.members[rank]
+    for (const scope of [{ from: laggard }, { to: laggard }]) site.impair({ delayMs: [100, 100] }, scope)
+    const fromMs = site.nowMs
+    for (let i = 0; i < 10; i++) await site.until(Promise.all(names.map(name => site.buses[name].publish('n', i))))
+    expect(site.nowMs - fromMs).toBeLessThan(190)
+  })
+
   allowWarnings(...FAULT_WARNINGS)
 
   const FAILURES = {
