@@ -17,6 +17,13 @@ export const guardsLineage = (view: Terms): boolean => !view.logged && !view.con
 /** The number of servers that a new lineage needs; 0: a quorum is enough. */
 export const stakeholdersOf = (view: Terms): number => (guardsLineage(view) ? (view.servers ?? 0) : 0)
 
+/**
+ * Whether a new lineage awaits every name of the roster. A forgotten process with one of these names then has no quorum
+ * left, so nobody needs to know that it is dead.
+ */
+export const awaitsNames = (view: Terms & Pick<AgreedView, 'roster'>): boolean =>
+  view.roster !== undefined && stakeholdersOf(view) > 0
+
 /** The number of servers among the members. A guest stands in for none. */
 export const serverCount = ({ members }: Pick<AgreedView, 'members'>): number =>
   headcount({ members: members.filter(({ isGuest }) => !isGuest) })

@@ -331,17 +331,21 @@ describe('two groups that have begun apart', () => {
   })
 })
 
-test('with a list, servers that return at new addresses need no re-form', async () => {
-  const world = await replicas('abc', { servers: ABC })
+test.each([
+  ['abc', 'bc'],
+  ['abcde', 'cde'],
+])('of the listed servers %s, %s return at new addresses, and need no re-form', async (names, lost) => {
+  const world = new Replicas({}, { servers: [...names] })
+  await world.up(names)
   await world.commits('a')
-  for (const name of 'bc') {
+  for (const name of lost) {
     world.crash(name, { isSilent: true })
     world.addresses.release(name)
   }
   await world.run(3_000)
-  await world.up('bc')
+  for (const name of lost) await world.up(name)
   await world.run(8_000)
-  expect([await world.commits('b'), world.maps.b.has('a')]).toEqual([true, true])
+  expect([await world.commits('c'), world.maps.c.has('a')]).toEqual([true, true])
 })
 
 test('a list of addresses is explained as a mistake for `peers`', async () => {

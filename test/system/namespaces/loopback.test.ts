@@ -166,6 +166,15 @@ describe.runIf(isPossible)('on the host of a group without a secret (root)', () 
     expect(running.output() + joiner.output()).not.toContain('TUTTI_OTHER_HOST')
   })
 
+  test.each([{}, { secret: false }])(
+    "a joiner with %j that lists the host's LAN address is rejected",
+    async options => {
+      const { first } = twoHosts()
+      await shows(talker(first), 'view of 1')
+      expect((await shows(talker(first, { peers: '10.77.0.1', ...options }), 'rejected')).output()).toMatch(ON_LOOPBACK)
+    },
+  )
+
   test('an open joiner does not end a member that still waits in `join`', async () => {
     const { first } = twoHosts()
     const waiting = await shows(talker(first, { name: 'a', expect: 2 }), 'TUTTI_WAITING')
