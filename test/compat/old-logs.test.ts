@@ -1,11 +1,12 @@
 // @module-tag slow
 
 import { execFileSync } from 'node:child_process'
-import { readdirSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { lock } from 'tutti/lock'
-import { backupLog, inspectLog, restoreLog } from 'tutti/log'
+import { backupLog, inspectLog, openFileLog, restoreLog } from 'tutti/log'
 import { runOnce } from 'tutti/run-once'
 import { describe, expect, test } from 'vitest'
+import { PersistentState } from '../../src/log/persistent-state.js'
 import { casesInCi } from '../tier.js'
 import {
   ENDINGS,
@@ -26,13 +27,20 @@ const recorded = release ? [`${release}.tar.gz`] : []
 
 test.each(recorded)('record %s', file => recordLogs(`${FIXTURES}/${file}`))
 
+/** The oldest archives have no `servers`. The members of a group that has them must state them. */
+async function sizeIn(dir: string): Promise<{ servers?: number }> {
+  const persisted = new PersistentState()
+  await (await openFileLog({ dir, group: 'old-logs', visit: all => persisted.takeAll(all) })).close()
+  return { servers: persisted.last!.view.servers }
+}
+
 async function restoreBackup(file: string): Promise<void> {
   const [old, dir] = [temporaryDirectory(), temporaryDirectory()]
   execFileSync('tar', ['-xzf', `${FIXTURES}/${file}`, '-C', old, '--strip-components=1', 'killed'])
   const facts: Facts = JSON.parse(readFileSync(`${old}/facts.json`, 'utf8'))
   await backupLog(`${old}/b`, `${old}/backup`)
   await restoreLog(`${old}/backup`, `${dir}/a`)
-  for (const { group, map, sum, messages } of await startMembers(dir)) {
+  for (const { group, map, sum, messages } of await startMembers(dir, await sizeIn(`${old}/b`))) {
     expect(messages).toEqual(MESSAGES.map((message, i) => [...message, facts.indexes[i]]))
     expect([new Map(map), sum.state]).toStrictEqual([ENTRIES, 42])
     expect(await lock(group, 'invoices', ({ token }) => token)).toBeGreaterThan(BigInt(facts.token))
@@ -48,8 +56,9 @@ async function continueLogs(file: string, ending: string): Promise<void> {
   for (const name of NAMES) expect((await inspectLog(`${dir}/${name}`)).fault, name).toBeFalsy()
 
   // At the second start the logs have records of both releases, b has lost its disk, and the group adopts seats. So the third needs no c.
+  cpSync(`${dir}/a`, `${dir}/copy`, { recursive: true })
   const starts = [
-    ['first start', {}, NAMES],
+    ['first start', await sizeIn(`${dir}/copy`), NAMES],
     ['second start', { servers: 3 }, NAMES],
     ['third start', { servers: 3, expect: 2 }, ['a', 'b']],
   ] as const

@@ -23,7 +23,7 @@ export const SESSIONS: Record<string, (shell: UserShell) => Promise<void>> = {
   'chat pipe': async shell => {
     const pipe = shell.start('pipe lobby')
     await pipe.prints(/"event":"view"/)
-    await shell.run('chat lobby --name ann', 'hello\n')
+    await shell.run('chat lobby --name ann --interface 127.0.0.1', 'hello\n')
     expect(await pipe.prints(/"event":"message".*\n/)).toMatch(/"from":"ann".*hello/)
   },
 
