@@ -122,6 +122,10 @@ export function runCoordinator(group: Group | Promise<Group>, options: Partition
   const { primaryOnly } = options
   checkFlag('primaryOnly', primaryOnly)
   refuseForeignGroup(group)
+  // node-cron would only log the refusal, at the time of the first run.
+  const admit = ({ internals }: Group): void => internals.admitStrict('runCoordinator')
+  if ('then' in group) void group.then(admit, () => {})
+  else admit(group)
   // From now on this member remembers the keys of the others. If this fails, so does `shouldRun`.
   claimsOf(group).then(
     async () => warnOfBothSides(await group, 'runCoordinator', primaryOnly),

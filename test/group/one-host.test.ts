@@ -5,7 +5,7 @@ import { exportTo } from 'tutti/export'
 import { leader } from 'tutti/leader'
 import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
-import { runOnce } from 'tutti/run-once'
+import { runCoordinator, runOnce } from 'tutti/run-once'
 import { shards } from 'tutti/shards'
 import { transactions } from 'tutti/transactions'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -47,6 +47,7 @@ const STRICT: Record<string, (group: Group) => Promise<unknown>> = {
   'a leader': group => once(called => leader(group, 'boss', called)),
   shards: group => once(called => shards(group, 'jobs', 2, called)),
   runOnce: group => runOnce(group, 'today'),
+  'a run coordinator': async group => runCoordinator(group),
   transactions: group => transactions(group, 'orders', { prepare() {}, commit() {}, abort() {} }),
   'an export': group => exportTo(group, { name: 'out', last: async () => undefined, append: async () => {} }).ready,
   'a state machine': group => group.replicate('count', COUNTER),
