@@ -200,7 +200,7 @@ describe.each(FORMS)('%s', (_, network, form) => {
       for (const name of 'abcd') world.crash(name)
       await world.up('abc')
       await world.run(5_000)
-      expect([await world.commits('a'), world.groups.a.view.members.length]).toEqual([true, 4])
+      expect([await world.commits('a'), world.viewAt('a').match(/[A-Z]/g)!.length]).toEqual([true, 3])
     })
   })
 
