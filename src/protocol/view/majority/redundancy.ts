@@ -13,8 +13,8 @@ const FRAMES_A_LOSS = 256
  */
 export class Redundancy {
   readonly #parts: FeedbackOptions
-  /** The packets that this member had missed at the last frame. */
-  #missed = 0
+  /** The packets that this member had missed at the last frame. Those before its first may have overtaken the view. */
+  #missed: number | undefined
   #framesLeft = 0
 
   constructor(parts: FeedbackOptions) {
@@ -34,7 +34,7 @@ export class Redundancy {
   sendIfLossy(to: Destination, body: ControlBody): void {
     const { incoming, control } = this.#parts
     const missed = incoming.all.reduce((sum, stream) => sum + stream.missed, 0)
-    if (missed !== this.#missed) this.onLoss()
+    if (missed !== (this.#missed ?? missed)) this.onLoss()
     this.#missed = missed
     if (this.#framesLeft === 0) return
     this.#framesLeft--
