@@ -23,7 +23,7 @@ const TAGS = {
 
 interface Visit {
   readonly cursor: Cursor
-  readonly summary: ObjectSummary
+  readonly summary: SequenceHash
   /** The cost of the walk before this object. */
   readonly costBefore: number
   /** It refers to an object that contains it, so its result depends on the path to it. */
@@ -54,7 +54,7 @@ class SummaryWalk {
   }
 
   enter(cursor: Cursor): Visit {
-    const visit = { cursor, summary: new ObjectSummary(TAGS[cursor.kind]), costBefore: this.#cost, closesCycle: false }
+    const visit = { cursor, summary: new SequenceHash(TAGS[cursor.kind]), costBefore: this.#cost, closesCycle: false }
     this.#depths.set(cursor.container, this.#stack.length)
     this.#stack.push(visit)
     return visit
@@ -101,7 +101,7 @@ class SummaryWalk {
   #resultOfLeaf(leaf: object): number {
     const bytes = packState(leaf)
     const cost = Math.ceil(bytes.length / VALUE_LENGTH)
-    const summary = new ObjectSummary(Object.prototype.toString.call(leaf))
+    const summary = new SequenceHash(Object.prototype.toString.call(leaf))
     summary.addPrimitive(createHash('sha256').update(bytes).digest('base64'))
     this.#cost += cost
     if (cost >= REMEMBERED_COST_MIN) this.#results.add(leaf, summary.result)
@@ -123,8 +123,8 @@ class SummaryWalk {
 
 const FLOAT = new DataView(new ArrayBuffer(8))
 
-/** The summary of one object: a hash of 53 bits. It finds accidents, not forgeries. */
-class ObjectSummary {
+/** A hash of 53 bits over a sequence of values, such as those of one object. It finds accidents, not forgeries. */
+export class SequenceHash {
   #low = 1
   #high = 2
 

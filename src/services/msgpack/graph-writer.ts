@@ -2,10 +2,13 @@
 // the order in which they are written, and a further reference to one is its number. A chain of them can be longer
 // than the stack, so a container at the greatest depth is written empty, and its contents follow the root value.
 //
-// A tree needs neither, and has the same bytes as any other value.
+// An instance of a class follows the name of that class (classes.ts).
+//
+// A tree needs none of this, and has the same bytes as any other value.
 
 import { types } from 'node:util'
 import { TuttiError } from '../../base/errors.js'
+import { type ClassList, ClassNames, NO_CLASSES } from './classes.js'
 import { Cursor, type Kind, otherKindOf, plainKindOf } from './cursor.js'
 import { IdentityTable } from './identity-table.js'
 import { classNameOf, isInstance, lostProperty } from './instances.js'
@@ -23,24 +26,36 @@ export interface PackedGraph {
   readonly parts: Uint8Array[]
   /** Describes the first part that a reader of trees cannot decode. Undefined for a tree. */
   readonly beyondTree: string | undefined
-  /** Describes the first part that is decoded as something else. */
+  /** Describes the first part that the writer's own machine could not restore as it is, and the remedy. */
   readonly loss: string | undefined
+}
+
+export interface GraphOptions {
+  readonly classes?: ClassList
+  /** If set, no class is named, because these readers do not know such names. */
+  readonly plainFor?: string | undefined
+  /** Looks for accessors and hidden properties in every object. */
+  readonly isThorough?: boolean
 }
 
 /**
  * Encodes a state with its shared references, cycles, holes and undefined fields. It must not change between slices.
- * @param isThorough  looks for accessors and hidden properties in every object
  * @throws ERR_TUTTI_OPTION, with the path of the part that cannot be encoded
  */
-export const packGraph = (state: unknown, isThorough = false): Slices<PackedGraph> =>
-  new GraphWriter(isThorough).pack(state)
+export const packGraph = (state: unknown, options: GraphOptions = {}): Slices<PackedGraph> =>
+  new GraphWriter(options).pack(state)
 
 /**
  * Looks for a `loss` in the first slices of a state. `isWhole` tells whether they were all of it.
  * @throws like `packGraph`
  */
-export const findLoss = (state: unknown, slicesMax: number): { loss: string | undefined; isWhole: boolean } =>
-  new GraphWriter(false).findLoss(state, slicesMax)
+export const findLoss = (
+  state: unknown,
+  slicesMax: number,
+  options: GraphOptions,
+): { loss: string | undefined; isWhole: boolean } => new GraphWriter(options).findLoss(state, slicesMax)
+
+const instanceOf = (object: object): string => `is an instance of ${classNameOf(object)}`
 
 /** A container whose contents are being written. */
 interface Frame {
@@ -57,6 +72,8 @@ class GraphWriter {
   readonly #parts: Uint8Array[] = []
   #partsBytes = 0
   readonly #isThorough: boolean
+  readonly #classNames: ClassNames
+  readonly #plainFor: string | undefined
   readonly #numbers = new IdentityTable<number>()
   readonly #stack: Frame[] = []
   readonly #deferred: [container: object, kind: Container, path: ValuePath][] = []
@@ -68,7 +85,9 @@ class GraphWriter {
   #beyondTree: string | undefined
   #loss: string | undefined
 
-  constructor(isThorough: boolean) {
+  constructor({ classes = NO_CLASSES, plainFor, isThorough = false }: GraphOptions) {
+    this.#classNames = new ClassNames(classes)
+    this.#plainFor = plainFor
     this.#isThorough = isThorough
   }
 
@@ -137,24 +156,48 @@ class GraphWriter {
   }
 
   #otherKindOf(value: object): Kind {
-    if (this.#loss === undefined && isInstance(value)) this.#noteInstance(value)
-    return otherKindOf(value)
+    const kind = otherKindOf(value)
+    if (kind === 'opaque' || !isInstance(value)) return kind
+    if (kind === 'leaf') this.#noteLoss(instanceOf(value))
+    else this.#nameClass(value, kind)
+    return kind
   }
 
-  #noteInstance(value: object): void {
-    this.#loss ??= this.#describe(`is an instance of ${classNameOf(value)}`)
+  #nameClass(instance: object, kind: Container): void {
+    const isFirst = !this.#classNames.has(instance)
+    const { isListed, name } = this.#classNames.of(instance)
+    if (isFirst) this.#inspectClass(instance, kind, isListed)
+    if (name === undefined || this.#plainFor !== undefined) return
+    this.#beyondTree ??= this.#describe(instanceOf(instance))
+    this.#writer.className(name)
+  }
+
+  /** The first instance of a class stands for the others. */
+  #inspectClass(instance: object, kind: Container, isListed: boolean): void {
+    const what = instanceOf(instance)
+    if (!isListed)
+      this.#loss ??= this.#describe(`${what}, which the option \`classes\` lacks. List it, or use plain data`)
+    if (this.#plainFor !== undefined)
+      this.#loss ??= this.#describe(`${what}, which a snapshot for ${this.#plainFor} cannot keep`)
+    if (kind !== 'array' || (instance as unknown[]).length <= INSPECTED_LENGTH_MAX)
+      this.#noteLoss(lostProperty(instance, kind))
+  }
+
+  #noteLoss(what: string | undefined): void {
+    if (what === undefined) return
+    this.#loss ??= this.#describe(
+      `${what}, which a snapshot cannot keep. Use plain data, or pass \`snapshot\` and \`restore\``,
+    )
   }
 
   #inspect({ container, kind, count, isCollection }: Cursor): void {
     const isCheap = this.#inspected++ < INSPECTED_MAX && (isCollection || count <= INSPECTED_LENGTH_MAX)
-    if (!isCheap && !this.#isThorough) return
-    const lost = lostProperty(container, kind)
-    if (lost !== undefined) this.#loss ??= this.#describe(lost)
+    if (isCheap || this.#isThorough) this.#noteLoss(lostProperty(container, kind))
   }
 
   /** The writer refuses such an object unless it has `toJSON`. */
   #opaque(value: object, depth: number): void {
-    this.#noteInstance(value)
+    this.#noteLoss(instanceOf(value))
     if ('toJSON' in value && typeof value.toJSON === 'function') this.#value(value.toJSON(), depth)
     else this.#writer.write(value, STATE)
   }
@@ -163,7 +206,7 @@ class GraphWriter {
     // Unrelated Buffers share the memory of a pool.
     const memory = ArrayBuffer.isView(value) && !Buffer.isBuffer(value) ? value.buffer : value
     if (!(memory instanceof Date) && types.isAnyArrayBuffer(memory)) {
-      if (this.#arrayBuffers.has(memory)) this.#loss ??= this.#describe('shares its memory with another typed array')
+      if (this.#arrayBuffers.has(memory)) this.#noteLoss('shares its memory with another typed array')
       this.#arrayBuffers.add(memory)
     }
     this.#writer.write(value, STATE)

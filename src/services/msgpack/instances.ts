@@ -37,6 +37,16 @@ export function isInstance(object: object): boolean {
 
 export const classNameOf = (object: object): string => Object.getPrototypeOf(object)?.constructor?.name || 'Object'
 
+/** Whether the objects with that prototype inherit anything from the application, such as a method or an accessor. */
+export function hasMethods(prototype: object | null): boolean {
+  if (prototype === null || /\{\s*\[native code\]\s*\}$/.test(sourceOf(prototype))) return false
+  return Reflect.ownKeys(prototype).some(key => key !== 'constructor') || hasMethods(Object.getPrototypeOf(prototype))
+}
+
+/** Whether the class has a private field or method. Only its constructor can give those to an object. */
+export const hasPrivateMembers = (prototype: object | null): boolean =>
+  prototype !== null && (/\bthis\.#/.test(sourceOf(prototype)) || hasPrivateMembers(Object.getPrototypeOf(prototype)))
+
 /** Describes a property of a container that its encoding lacks, if there is one. */
 export function lostProperty(container: object, kind: Container): string | undefined {
   if (types.isProxy(container)) return 'is a proxy'
@@ -57,12 +67,16 @@ function hasPrivateFields(prototype: object | null): boolean {
   if (prototype === null) return false
   let isUsed = usesPrivate.get(prototype)
   if (isUsed === undefined) {
-    const type = prototype.constructor
-    const source = typeof type === 'function' ? Function.prototype.toString.call(type) : ''
-    isUsed = /\bthis\.#[\w$]+(?![\w$(])/.test(source) || hasPrivateFields(Object.getPrototypeOf(prototype))
+    isUsed = /\bthis\.#[\w$]+(?![\w$(])/.test(sourceOf(prototype)) || hasPrivateFields(Object.getPrototypeOf(prototype))
     usesPrivate.set(prototype, isUsed)
   }
   return isUsed
+}
+
+/** The source of the class with that prototype. Empty if it belongs to no class. */
+function sourceOf(prototype: object): string {
+  const type = Object.hasOwn(prototype, 'constructor') ? prototype.constructor : undefined
+  return typeof type === 'function' ? Function.prototype.toString.call(type) : ''
 }
 
 function hasGetters(object: object | null): boolean {

@@ -25,6 +25,8 @@ export const Tag = {
   deferred: 6,
   /** Only in a graph: the number of consecutive holes in an array, as a big-endian u32. */
   holes: 7,
+  /** Only in a graph: the name of a class, in UTF-8. The container that follows is an instance of it. */
+  instance: 8,
   /** The bytes, little-endian. The index in `VIEWS` is added to the tag. */
   view: 16,
 } as const

@@ -9,7 +9,8 @@ import {
   type Machine,
   type StateMachine,
 } from '../machines/contract.js'
-import { type PackedGraph, packGraph } from '../msgpack/graph-writer.js'
+import type { ClassList } from '../msgpack/classes.js'
+import { type GraphOptions, type PackedGraph, packGraph } from '../msgpack/graph-writer.js'
 import type { Slices } from '../msgpack/slices.js'
 import { Writer } from '../msgpack/writer.js'
 import { builtInMachine } from './built-in.js'
@@ -19,21 +20,21 @@ const RESULTS_MAX = 100_000
 
 type Options = StateMachine<unknown, unknown, unknown>
 
+/** Returns `GraphOptions.plainFor` for a snapshot that is taken now. */
+type PlainFor = () => string | undefined
+
 /** The machine for the options of `group.replicate`. */
-export const machineOf = (name: string, options: Options, reporter: Reporter): Machine =>
+export const machineOf = (name: string, options: Options, reporter: Reporter, plainFor: PlainFor): Machine =>
   APPROXIMATE in options || options.apply === builtInMachine(name)?.apply
     ? options
-    : new CustomMachine(name, options, reporter)
-
-/** @param loss  see `PackedGraph` */
-export const describeLoss = (loss: string): string =>
-  `${loss}, which a snapshot cannot keep. Use plain data, or pass \`snapshot\` and \`restore\``
+    : new CustomMachine(name, options, reporter, plainFor)
 
 /** A state machine of the application. It provides `reply`, and reports the mistakes that would corrupt the state. */
 export class CustomMachine implements Machine {
   readonly name: string
   readonly expendable: boolean | undefined
   readonly resultsMax: number
+  readonly classList: ClassList
   /** Whether the next `apply` encodes its result. */
   wantsResult = false
   /** The encoded result of the last `apply`, if it was wanted. The next one overwrites it. */
@@ -41,6 +42,7 @@ export class CustomMachine implements Machine {
   hasReplied = false
   readonly #options: Options
   readonly #reporter: Reporter
+  readonly #plainFor: PlainFor | undefined
   readonly #scope = new AsyncScope()
   readonly #writer = new Writer()
   readonly #warned = new Set<string>()
@@ -48,10 +50,12 @@ export class CustomMachine implements Machine {
   readonly #replyProperty = { value: (result: unknown): undefined => this.#reply(result) }
   #isApplying = false
 
-  constructor(name: string, options: Options, reporter: Reporter) {
+  constructor(name: string, options: Options, reporter: Reporter, plainFor?: PlainFor) {
     this.name = name
     this.expendable = options.expendable
     this.resultsMax = options.resultsMax ?? RESULTS_MAX
+    this.classList = new Map(Object.entries(options.classes ?? {}).map(([key, { prototype }]) => [key, prototype]))
+    this.#plainFor = plainFor
     this.#options = options
     this.#reporter = reporter
   }
@@ -85,6 +89,11 @@ export class CustomMachine implements Machine {
     return (this.snapshot ?? this.restore ?? this.decoder) === undefined
   }
 
+  /** How the default snapshot treats instances at present. */
+  get graphOptions(): GraphOptions {
+    return { classes: this.classList, plainFor: this.#plainFor?.() }
+  }
+
   /** Whether `pack` has met something that a snapshot cannot keep. */
   get isLossy(): boolean {
     return this.#warned.has('TUTTI_LOSSY_SNAPSHOT')
@@ -110,8 +119,8 @@ export class CustomMachine implements Machine {
 
   /** The default snapshot. Warns of what it cannot keep. */
   *pack(state: unknown, isThorough = false): Slices<PackedGraph> {
-    const packed = yield* packGraph(state, isThorough)
-    if (packed.loss !== undefined) this.warnOnce('TUTTI_LOSSY_SNAPSHOT', describeLoss(packed.loss))
+    const packed = yield* packGraph(state, { isThorough, ...this.graphOptions })
+    if (packed.loss !== undefined) this.warnOnce('TUTTI_LOSSY_SNAPSHOT', packed.loss)
     return packed
   }
 

@@ -1,4 +1,4 @@
-// A copy that comes from a snapshot has a plain object where the others have an instance of a class. That shows only
+// A snapshot cannot restore hidden contents, or an instance of a class that the machine does not list. That shows only
 // when a member joins or restarts, often long after the program's first run. So a new state is checked at once.
 //
 // A state that exists already is never refused, because its only copies would be lost in a rolling restart. And only
@@ -7,7 +7,7 @@
 import { messageOf, TuttiError } from '../../base/errors.js'
 import type { Machine } from '../machines/contract.js'
 import { findLoss } from '../msgpack/graph-writer.js'
-import { CustomMachine, describeLoss } from './custom-machine.js'
+import { CustomMachine } from './custom-machine.js'
 
 /** The check takes a single turn, so it covers only the beginning of a huge initial state. */
 const INITIAL_SLICES_MAX = 100
@@ -25,11 +25,11 @@ export class NewStateCheck {
     this.#machine = machine instanceof CustomMachine && machine.isPacked ? machine : undefined
   }
 
-  /** @throws if the result of `initial` is not plain data */
+  /** @throws if the result of `initial` cannot be restored from a snapshot */
   checkInitial(state: unknown): void {
     if (this.#machine === undefined) return
-    const { loss } = findLoss(state, INITIAL_SLICES_MAX)
-    if (loss !== undefined) throw new Error(describeLoss(loss))
+    const { loss } = findLoss(state, INITIAL_SLICES_MAX, this.#machine.graphOptions)
+    if (loss !== undefined) throw new Error(loss)
   }
 
   /** The copy has been loaded. @param isNew  the state has had no change */
@@ -42,9 +42,9 @@ export class NewStateCheck {
     if (this.#changesLeft === 0) return undefined
     let problem: string | undefined
     try {
-      const { loss, isWhole } = findLoss(state, CHANGE_SLICES_MAX)
+      const { loss, isWhole } = findLoss(state, CHANGE_SLICES_MAX, this.#machine!.graphOptions)
       this.#changesLeft = isWhole ? this.#changesLeft - 1 : 0
-      problem = loss && describeLoss(loss)
+      problem = loss
     } catch (error) {
       problem = messageOf(error)
     }

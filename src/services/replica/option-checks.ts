@@ -5,11 +5,13 @@ import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import { checkName } from '../../runtime/options.js'
 import { adapterFactoryOf } from '../machines/adapters.js'
 import { APPROXIMATE, type StateMachine } from '../machines/contract.js'
+import { hasPrivateMembers } from '../msgpack/instances.js'
 import { builtInMachine } from './built-in.js'
 
 const REPLICA_OPTIONS = new Set([
   'initial',
   'apply',
+  'classes',
   'snapshot',
   'restore',
   'decoder',
@@ -35,7 +37,22 @@ export function checkReplicaOptions(name: string, options: StateMachine<unknown,
   const { resultsMax = 1, signal } = options
   if (!Number.isInteger(resultsMax) || resultsMax < 1 || resultsMax > RESULTS_LIMIT)
     throw refusal(`a \`resultsMax\` that is an integer from 1 to ${RESULTS_LIMIT}, not ${inspect(resultsMax)}`)
+  if (options.classes !== undefined) checkClasses(options.classes, refusal)
   checkSignal(signal)
+}
+
+function checkClasses(classes: unknown, refusal: (need: string) => TuttiError): void {
+  if (Object.prototype.toString.call(classes) !== '[object Object]' && !types.isModuleNamespaceObject(classes))
+    throw refusal(`\`classes\` to be an object such as { Hall, Seat }, not ${inspect(classes, { depth: 0 })}`)
+  for (const [key, type] of Object.entries(classes as object)) {
+    if (typeof type !== 'function' || Object(type.prototype) !== type.prototype)
+      throw refusal(`a class in \`classes.${key}\`, not ${inspect(type, { depth: 0 })}`)
+    if (hasPrivateMembers(type.prototype))
+      throw refusal(
+        `a class without #private members in \`classes.${key}\`, because a snapshot cannot restore them. ` +
+          'Make them public, or pass `snapshot` and `restore`',
+      )
+  }
 }
 
 /** Whether the application sends the changes of this state itself, and not through a recipe or an integration. */

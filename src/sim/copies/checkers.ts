@@ -53,7 +53,7 @@ function snapshotFault(copy: CheckedCopy, machine: CustomMachine, { dialect }: I
   const { state } = copy
   try {
     if (machine.isPacked) {
-      const { loss, beyondTree } = atOnce(packGraph(state, true))
+      const { loss, beyondTree } = atOnce(packGraph(state, { isThorough: true, ...machine.graphOptions }))
       const fault = loss ?? (tree && beyondTree)
       if (fault !== undefined) return fault
     }

@@ -150,6 +150,27 @@ test('a first change that stores an instance fails, and the state still opens', 
   expect(banks.copies.d.state.byOwner.ann).toBeInstanceOf(Account)
 })
 
+test('a member that restarts from a snapshot gets the instances of listed classes', async () => {
+  const machine = {
+    classes: { Account },
+    initial: () => ({ byOwner: { ann: new Account() } }),
+    apply: ({ byOwner }) => void (byOwner.ann instanceof Account && byOwner.ann.cents++),
+  }
+  const banks = await new Banks().open('abcd', () => machine)
+  await banks.pay(PADDING)
+  await banks.pay(PADDING)
+  await banks.restart('d', machine)
+  await banks.pay(PADDING)
+  expect([banks.cents, banks.reported]).toEqual([[3, 3, 3, 3], []])
+})
+
+test('all members report a random value in the first change', async () => {
+  allowWarnings('ERR_TUTTI_STATE')
+  const banks = await new Banks().open('abcd', () => ledgerWith(Math.random))
+  await banks.pay()
+  expect(banks.reported.sort()).toEqual([...'abcd'].map(name => `${name} ERR_TUTTI_STATE`))
+})
+
 test('`apply` cannot replace the state by a number, in the first change or in a replay', async () => {
   allowWarnings('TUTTI_BAD_CHANGE')
   const machine = { ...ledgerWith(), apply: ({ byNumber }) => ++byNumber[7].cents }

@@ -59,3 +59,26 @@ export const JOURNAL = {
   initial: () => [],
   apply: (entries, change, origin) => origin.reply(entries.push({ change, ...origin })),
 }
+
+export class Hall {
+  seats = 1
+  sold = 0
+  get isFull() {
+    return this.sold >= this.seats
+  }
+}
+
+/** The change 'open' adds an instance of a class that the machine does not list. */
+export const LATE_HALL = {
+  initial: () => ({}),
+  apply(state, change, { reply }) {
+    if (change === 'open') state.hall = new Hall()
+    else if (change === 'sell') reply(state.hall.isFull ? 'sold out' : ++state.hall.sold)
+  },
+}
+
+/** Opens the hall once the state no longer counts as new, and sells its seat. */
+export async function openLate(sim, replica) {
+  const changes = [...Array(100).fill('visit'), 'open', 'sell']
+  await sim.until(Promise.all(changes.map(change => replica.send(change))))
+}

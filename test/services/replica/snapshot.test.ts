@@ -174,7 +174,7 @@ test.each([
   [[new Uint8Array(memory), new Int32Array(memory)], 'state.x[1] shares its memory with another typed array'],
   [runInNewContext('({ a: [new Map(), new Set(), new Date(), new Int8Array(1)] })'), undefined],
 ])('what is lost is named (%#)', (x, loss) => {
-  expect(atOnce(packGraph({ x })).loss).toBe(loss)
+  expect(atOnce(packGraph({ x })).loss?.split(', which')[0]).toBe(loss)
 })
 
 test('a reference to an unknown object is malformed', () => {
