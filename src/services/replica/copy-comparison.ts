@@ -22,8 +22,9 @@ import { CustomMachine } from './custom-machine.js'
 import type { EncodedChange } from './machine.js'
 import type { HistoryDigest, ToAll } from './messages.js'
 
-/** The most senior member collects its digests for this long. Each further rank waits as much longer, up to a limit. */
-const COLLECT_MS = 100
+/** The most senior member collects its digests for this long. Each further rank waits a little longer. */
+const COLLECT_MS = 500
+const STAGGER_MS = 100
 const STAGGERED_RANKS_MAX = 8
 /** Beyond this many, the oldest digest is forgotten, and so not compared. */
 const DIGESTS_MAX = 4_096
@@ -124,7 +125,7 @@ export class CopyComparison {
     if (this.#isScheduled) return
     this.#isScheduled = true
     const { driver, rank } = this.#context
-    driver.after(COLLECT_MS * (1 + Math.min(rank, STAGGERED_RANKS_MAX)), () => {
+    driver.after(COLLECT_MS + STAGGER_MS * Math.min(rank, STAGGERED_RANKS_MAX), () => {
       this.#isScheduled = false
       this.flush()
     })
