@@ -155,17 +155,21 @@ describe.each(['map', 'state'] as const)('no committed write to a %s is lost', s
   })
 })
 
-test('a firewall does not make the group give up the only copy of a map', async () => {
+test('a firewall does not make the group give up the only copy of a state machine', async () => {
   const world = new World({}, { servers: 3 })
   await world.until(Promise.all([...'abc'].map(name => world.spawn(name))))
-  await world.until((await world.until(ReplicatedMap.open(world.groups.c, 'stock'))).set('pears', 7))
+  const open = (name: string) => world.groups[name].replicate('count', { initial: () => 0, apply: n => n + 1 })
+  const [b, c] = await world.until(Promise.all([open('b'), open('c')]))
+  await world.until(c.send(1))
+  b.close()
+  await world.run(100)
   world.reject(['c'])
   await world.run(3_000)
-  const opening = ReplicatedMap.open(world.groups.a, 'stock')
+  const opening = open('a')
   await world.run(5_000)
   expect(world.waits.a).toMatchObject({ members: ['c'], remedy: expect.stringContaining('acceptLoss') })
   world.heal()
-  expect((await world.until(opening)).get('pears')).toBe(7)
+  expect((await world.until(opening)).state).toBe(1)
 })
 
 test('once it has begun, the group restarts its servers one at a time, and works with any two', async () => {

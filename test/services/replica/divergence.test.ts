@@ -182,7 +182,7 @@ describe('copies that differ', { tags: 'slow' }, () => {
     await sim.until(map.set('k', 1, { ttl: 60_000 }))
     for (let i = 0; i < 20; i++) sim.at(sim.nowMs + i / 4, () => void a.send(1))
     const { hasPassed, lines } = await verify()
-    expect([hasPassed, lines.filter(line => /^(shop|map prices) /.test(line)).length]).toEqual([true, 6])
+    expect([hasPassed, lines.filter(line => /^(shop|map prices) /.test(line)).length]).toEqual([true, 8])
     await sim.run(100)
     expect(sim.check()).toEqual([])
   })

@@ -53,6 +53,7 @@ describe.each([
     const { sim, join, open, reports } = servers(options)
     await Promise.all([...'abc'].map(name => join(name)))
     const a = await open('a', HALL)
+    await open('c', HALL)
     await sim.until(a.send(1))
     const b = await open('b', { ...HALL, initial: () => ({ seats: [new Seat()] }) })
     a.close()

@@ -3,6 +3,7 @@ import type { View } from '../../../base/types.js'
 import type { DirectoryReport, Holder, KnownState, ReplicaStatus, SavedDirectory, Tombstone } from '../messages.js'
 import { branch, commonCount, isSameVersion, UNCHANGED, type Version } from '../version.js'
 import { Directory, type DirectoryEntry } from './directory.js'
+import { isMap } from './kept-maps.js'
 
 /** Hosts that never return accumulate, so only those with the newest copies are remembered. */
 const ABSENT_MAX = 32
@@ -30,16 +31,21 @@ export interface ElectedEntry extends DirectoryEntry {
  *    state without changes, so a group that has only opened a state does take a joiner's history. A lineage that
  *    awaits its stakeholders has confirmed nothing, so it begins with the history that was confirmed last. Otherwise
  *    one unconfirmed change of a stale survivor would outweigh all that the group has committed without it.
- * 2. A state that still has no changes takes the version of a copy that a member brings along.
+ * 2. A state that still has no changes takes the version of a copy that a member brings along. The exception is an
+ *    unused copy of a map that the group has ended while its server was excluded (kept-maps.ts).
  * 3. The versions are now final. A member that has known another version no longer counts as a holder.
  * 4. The holders are now final. For each state without one, a copy is elected, unless a better one may be alive
  *    outside the view.
  */
 export class ElectedDirectory extends Directory<ElectedEntry> {
+  /** The unused copies that have been given up, and that their members must delete. Its reader empties the list. */
+  readonly givenUp: { readonly name: string; readonly incarnation: string }[] = []
+  readonly #keepsMaps: boolean
   #tombstones = new Map<string, Version>()
 
-  constructor(view: View, reports: ReadonlyMap<string, DirectoryReport>) {
+  constructor(view: View, reports: ReadonlyMap<string, DirectoryReport>, keepsMaps: boolean) {
     super(view, reports)
+    this.#keepsMaps = keepsMaps
     const bySeniority = view.members.map(({ incarnation }) => reports.get(incarnation)!)
     const stayed = bySeniority.filter(({ hasStayed }) => hasStayed)
     // An excluded member knows nothing that those who stayed lack, except changes beyond the cut.
@@ -52,9 +58,12 @@ export class ElectedDirectory extends Directory<ElectedEntry> {
       for (const [name, version] of tombstones) this.#addTombstone(name, version)
       for (const state of known) this.merge(state, hasStayed)
     }
-    for (const { statuses, lineage } of bySeniority)
-      for (const status of statuses) this.#offer(status, lineage === view.lineage && stayed.length > 0)
-    for (const [rank, report] of bySeniority.entries()) this.#enrol(view.members[rank].incarnation, report)
+    const isKnown = ({ lineage }: DirectoryReport): boolean => lineage === view.lineage && stayed.length > 0
+    const entering = bySeniority.map((report, rank) =>
+      isKnown(report) && !report.hasStayed ? this.#withoutEndedMaps(view.members[rank].incarnation, report) : report,
+    )
+    for (const report of entering) for (const status of report.statuses) this.#offer(status, isKnown(report))
+    for (const [rank, report] of entering.entries()) this.#enrol(view.members[rank].incarnation, report)
     for (const entry of this.byName.values()) {
       entry.absent = this.#stillAbsent(entry.absent)
       this.review(entry)
@@ -98,6 +107,15 @@ export class ElectedDirectory extends Directory<ElectedEntry> {
     this.review(entry)
   }
 
+  release(incarnation: string, name: string): void {
+    const entry = this.byName.get(name)
+    const status = entry?.statuses.get(incarnation)
+    if (entry === undefined || status === undefined || !this.#keepsMaps || !isMap(name)) return
+    entry.statuses.set(incarnation, { ...status, isUnused: true })
+    if (!isUsed(entry)) this.#giveUp(entry)
+    this.review(entry)
+  }
+
   protected newEntry(blank: DirectoryEntry): ElectedEntry {
     return { absent: [], lostCount: 0, isRevived: false, ...blank }
   }
@@ -107,7 +125,8 @@ export class ElectedDirectory extends Directory<ElectedEntry> {
       const status = statuses.get(incarnation)
       if (status === undefined) return []
       const count = status.role === 'seeking' ? commonCount(status.version ?? UNCHANGED, version) : version.count
-      return { process: this.reports.get(incarnation)!.process, incarnation, name, endpoint, count }
+      const use = this.#isUnusedMap(status) && { isUnused: true as const }
+      return { process: this.reports.get(incarnation)!.process, incarnation, name, endpoint, count, ...use }
     })
     return [...present, ...absent]
   }
@@ -120,6 +139,7 @@ export class ElectedDirectory extends Directory<ElectedEntry> {
 
   protected review(entry: ElectedEntry): void {
     const { name } = entry
+    if (this.#keepsMaps && entry.version.count === 0 && isMap(name) && !isUsed(entry)) this.#giveUp(entry)
     if (entry.statuses.size === 0 && entry.absent.length === 0) {
       this.byName.delete(name)
       if (!entry.isClosed) this.#addTombstone(name, entry.version)
@@ -135,6 +155,25 @@ export class ElectedDirectory extends Directory<ElectedEntry> {
     const entry = this.entryOf(name)
     const common = commonCount(version, entry.version)
     entry.absent = [...entry.absent, ...holders.map(holder => ({ ...holder, count: Math.min(holder.count, common) }))]
+  }
+
+  #isUnusedMap({ name, isUnused }: ReplicaStatus): boolean {
+    return this.#keepsMaps && isUnused === true && isMap(name)
+  }
+
+  /** Ends a map that no member uses. An absent holder still counts if its application had the map open. */
+  #giveUp(entry: ElectedEntry): void {
+    for (const incarnation of entry.statuses.keys()) this.givenUp.push({ name: entry.name, incarnation })
+    entry.statuses.clear()
+    entry.absent = entry.absent.filter(({ isUnused }) => !isUnused)
+    entry.isClosed = true
+  }
+
+  #withoutEndedMaps(incarnation: string, report: DirectoryReport): DirectoryReport {
+    const hasEnded = (status: ReplicaStatus): boolean =>
+      this.#isUnusedMap(status) && (this.byName.get(status.name)?.version.count ?? 0) === 0
+    for (const { name } of report.statuses.filter(hasEnded)) this.givenUp.push({ name, incarnation })
+    return { ...report, statuses: report.statuses.filter(status => !hasEnded(status)) }
   }
 
   /**
@@ -196,6 +235,8 @@ export class ElectedDirectory extends Directory<ElectedEntry> {
 
 /** A receiver may have the whole snapshot already, even if its provider has left. */
 const isHeld = ({ statuses }: DirectoryEntry): boolean => [...statuses.values()].some(({ role }) => role !== 'seeking')
+
+const isUsed = ({ statuses }: DirectoryEntry): boolean => [...statuses.values()].some(({ isUnused }) => !isUnused)
 
 interface Candidate {
   readonly incarnation: string

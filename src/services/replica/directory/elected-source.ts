@@ -25,8 +25,9 @@
 
 import { listed } from '../../../base/prose.js'
 import type { Member } from '../../../base/types.js'
+import { isClientIn } from '../../../wire/clients.js'
 import { HANDOVER_MS } from '../../../wire/timing.js'
-import { builtInMachine } from '../built-in.js'
+import { builtInMachine, traitsOf } from '../built-in.js'
 import type { Copy } from '../copy.js'
 import type { LocalStates, StateBlocker } from '../locator.js'
 import { isSameVersion, type Version } from '../version.js'
@@ -34,6 +35,7 @@ import { ABSENCE_MS, type Absences } from './absences.js'
 import type { DirectoryRound } from './directory-round.js'
 import { ElectedDirectory, type ElectedEntry } from './elected-directory.js'
 import type { HolderProbes } from './holder-probes.js'
+import { keepsMaps, reliesOnServers } from './kept-maps.js'
 import type { StateSource } from './state-source.js'
 
 export class ElectedSource implements StateSource {
@@ -81,7 +83,7 @@ export class ElectedSource implements StateSource {
   /** Also suspends the copies whose version is no longer the group's. */
   onReports(): void {
     const { view, reports, last, self } = this.round
-    const directory = new ElectedDirectory(view, reports)
+    const directory = new ElectedDirectory(view, reports, keepsMaps(this.#states.position.view))
     this.round.setDirectory(directory)
     this.#absences.onDirectory(directory)
     const versions = new Map(last.known.map(({ name, version }) => [name, version]))
@@ -92,6 +94,17 @@ export class ElectedSource implements StateSource {
       )
       if (!isUnmoved || directory.statusOf(copy.name, self)?.role === 'seeking') copy.suspend()
     }
+    this.#deleteGivenUp()
+  }
+
+  onNotice(): void {
+    this.#deleteGivenUp()
+  }
+
+  #deleteGivenUp(): void {
+    const { directory, self } = this.round
+    for (const { name, incarnation } of directory!.givenUp.splice(0))
+      if (incarnation === self) this.#states.onGivenUp(name)
   }
 
   onFilled(): void {
@@ -130,7 +143,7 @@ export class ElectedSource implements StateSource {
   stateBlocker(name: string): StateBlocker | undefined {
     const directory = this.round.directory!
     const members = directory.awaited(name).map(holder => holder.name)
-    if (members.length === 0) return undefined
+    if (members.length === 0) return directory.holds(name, this.round.self) ? this.#firstChangeBlocker(name) : undefined
     const where = `at ${listed(members)}, outside the group`
     const accept = 'with group.acceptLoss() or `tutti state --accept-loss`'
     const remedy =
@@ -153,11 +166,32 @@ export class ElectedSource implements StateSource {
   isWritable(name: string): boolean {
     const { directory, self } = this.round
     if (!directory?.holds(name, self)) return false
-    const isFirstChange = directory.entries.get(name)!.version.count === 0
-    if (!isFirstChange || this.#states.copy(name)?.machine.apply !== builtInMachine(name)?.apply) return true
-    // The first change of a built-in state waits until its keepers hold the state. Otherwise they would lack a
-    // confirmed change if this host failed now.
-    return this.round.keepersOf(name).every(({ incarnation }) => directory.holds(name, incarnation))
+    return directory.entries.get(name)!.version.count > 0 || this.#firstChangeBlocker(name) === undefined
+  }
+
+  /** The first change waits until other members hold the state. Otherwise it would be lost if this host failed now. */
+  #firstChangeBlocker(name: string): StateBlocker | undefined {
+    const directory = this.round.directory!
+    const machine = this.#states.copy(name)?.machine
+    if (machine === undefined || directory.entries.get(name)!.version.count > 0) return undefined
+    const lacking = (members: readonly Member[]): string[] =>
+      members.flatMap(member => (directory.holds(name, member.incarnation) ? [] : member.name))
+    if (machine.apply === builtInMachine(name)?.apply) {
+      const members = lacking(this.round.keepersOf(name))
+      const remedy = `${listed(members)} must first receive the replicated state ${name}. If this lasts, check the load there`
+      return members.length > 0 ? { members, remedy } : undefined
+    }
+    const { view } = this.#states.position
+    // An export keeps its data in its stream.
+    if (!reliesOnServers(view) || machine.expendable || traitsOf(name).title !== undefined) return undefined
+    const servers = view.members.filter(peer => !isClientIn(view, peer) && peer.role !== 'witness')
+    const voters = servers.filter(({ voter }) => voter)
+    if (voters.length === 0 || 2 * (servers.length - lacking(servers).length) > voters.length) return undefined
+    const members = lacking(voters)
+    const remedy =
+      `the first change of the state machine ${name} waits until a majority of the servers has it open, because one ` +
+      `crash could lose it otherwise. Call \`replicate\` at ${listed(members)} too. To accept that risk, pass \`expendable: true\``
+    return { members, remedy }
   }
 
   #onElected(copy: Copy, entry: ElectedEntry, loss: string | undefined): void {

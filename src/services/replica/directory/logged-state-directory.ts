@@ -48,6 +48,8 @@ export class LoggedStateDirectory extends Directory {
 
   forget(): void {}
 
+  release(): void {}
+
   acceptLoss(): void {}
 
   protected newEntry(blank: DirectoryEntry): DirectoryEntry {

@@ -22,6 +22,8 @@ export interface StateSource {
   onReports(): void
   /** The directory of a visitor has received the states that it lacked. */
   onFilled(): void
+  /** The directory has taken a notice. */
+  onNotice(): void
   /** The directory is new, a notice has changed its entry for that state, or a wait for absent holders is over. */
   onEntry(name: string): void
   /** Takes the next step for a copy that is neither current nor loading. The round has its directory. */
