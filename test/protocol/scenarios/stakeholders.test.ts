@@ -215,7 +215,7 @@ describe('a first start with two of three servers', () => {
 
   test('is not completed by a visitor that has accepted the risk', async () => {
     const world = await new Servers('map', { servers: undefined }).boot('a', { servers: 3 })
-    await world.boot('x', { quorumMin: 1 })
+    await expect(world.member('x', { quorumMin: 1 })).rejects.toThrow('omits that option')
     expect(await world.write('a', 'first')).toBe(false)
   })
 })
