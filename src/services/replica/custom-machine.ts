@@ -24,7 +24,7 @@ type Options = StateMachine<unknown, unknown, unknown>
 type PlainFor = () => string | undefined
 
 /** The machine for the options of `group.replicate`. */
-export const machineOf = (name: string, options: Options, reporter: Reporter, plainFor: PlainFor): Machine =>
+export const machineOf = (name: string, options: Options, reporter: Reporter, plainFor?: PlainFor): Machine =>
   APPROXIMATE in options || options.apply === builtInMachine(name)?.apply
     ? options
     : new CustomMachine(name, options, reporter, plainFor)

@@ -164,6 +164,32 @@ test('a member that restarts from a snapshot gets the instances of listed classe
   expect([banks.cents, banks.reported]).toEqual([[3, 3, 3, 3], []])
 })
 
+test('a member that lacks the class of a late instance is refused, until it lists that class', async () => {
+  allowWarnings('TUTTI_LOSSY_SNAPSHOT')
+  class Savings extends Account {
+    pay() {
+      this.cents++
+    }
+  }
+  const machine = {
+    initial: () => ({ byOwner: {} }),
+    apply({ byOwner }, change) {
+      if (change === 'open') byOwner.ann = new Savings()
+      byOwner.ann?.pay()
+    },
+  }
+  const banks = await new Banks().open('abcd', () => machine)
+  await banks.until(Promise.all(Array.from({ length: 101 }, () => banks.copies.a.send(''))))
+  await banks.pay('open')
+  await banks.pay(PADDING)
+  await banks.pay(PADDING)
+  await expect(banks.restart('d', machine)).rejects.toThrow('Savings')
+  await banks.restart('d', { ...machine, classes: { Savings } })
+  await banks.pay(PADDING)
+  await banks.pay(PADDING)
+  expect([banks.cents, banks.reported]).toEqual([[5, 5, 5, 5], []])
+})
+
 test('all members report a random value in the first change', async () => {
   allowWarnings('ERR_TUTTI_STATE')
   const banks = await new Banks().open('abcd', () => ledgerWith(Math.random))
