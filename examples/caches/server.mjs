@@ -5,9 +5,9 @@ import { Cacheable } from 'cacheable'
 import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 
-const group = await join('shop', { leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
+const group = await join('shop', { leaveOn: ['SIGINT', 'SIGTERM'] })
 const bus = new TopicBus(group)
-const cache = new Cacheable({ ttl: '1h', sync: { qified: bus.cacheable() } })
+const cache = bus.cacheable(new Cacheable({ ttl: '1h' }))
 
 const server = createServer(async (request, response) => {
   if (request.method === 'PUT') await cache.set(request.url, await text(request))

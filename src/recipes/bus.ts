@@ -4,7 +4,8 @@ import { bound } from '../base/async-scope.js'
 import { refuseForeignGroup } from '../base/foreign-group.js'
 import { rejectUnknownOptions } from '../base/unknown-options.js'
 import { type BentocacheBus, bentocacheBus } from '../integrations/caches/bentocache.js'
-import { type CacheableSync, cacheableSync } from '../integrations/caches/cacheable.js'
+import type { CacheableCache } from '../integrations/caches/cacheable/cache.js'
+import { shareCache } from '../integrations/caches/cacheable.js'
 import { type PubSub, pubSub } from '../integrations/graphql.js'
 import { encodeValue, MESSAGE, withWriter } from '../services/msgpack/index.js'
 import { OPEN_REQUESTS_MAX } from '../services/requests/limit.js'
@@ -281,9 +282,10 @@ export class TopicBus<
     return responder
   }
 
-  /** Returns an adapter for `cacheable`: `new Cacheable({ sync: { qified: bus.cacheable() } })`. */
-  cacheable(): CacheableSync {
-    return cacheableSync(this.#adapted())
+  /** Shares the changes of a cache of `cacheable`, and returns that cache: `bus.cacheable(new Cacheable())`. */
+  cacheable<Cache extends CacheableCache>(cache: Cache): Cache {
+    shareCache(this.#adapted(), cache)
+    return cache
   }
 
   /** Returns an adapter for `bentocache`: `bentostore().useL1Layer(memoryDriver()).useBus(bus.bentocache())`. */

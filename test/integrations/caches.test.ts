@@ -1,12 +1,15 @@
 import { BentoCache, bentostore } from 'bentocache'
 import { memoryDriver } from 'bentocache/drivers/memory'
-import { Cacheable, createKeyv } from 'cacheable'
+import { Cacheable, type CacheableOptions, createKeyv, Keyv } from 'cacheable'
 import { buildSchema, type ExecutionResult, parse, subscribe } from 'graphql'
 import type { Group } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import type { Simulation } from 'tutti/sim'
 import { beforeEach, describe, expect, test } from 'vitest'
+import { FORMS } from '../contract/forms.js'
+import { OUTAGE_MS, Site } from '../contract/site.js'
 import { membersOf, newWorld } from '../setup/world.js'
+import { allowWarnings, FAULT_WARNINGS } from '../warnings/warnings.js'
 
 let sim: Simulation
 beforeEach(() => {
@@ -33,7 +36,21 @@ function errorsOf(group: Group): string[] {
 
 describe('cacheable', () => {
   function cacheOf(group: Group): Cacheable {
-    return new Cacheable({ ttl: '1h', sync: { qified: new TopicBus(group).cacheable() } })
+    return cacheWith(group, {})
+  }
+
+  function cacheWith(group: Group, options: CacheableOptions): Cacheable {
+    return new TopicBus(group).cacheable(new Cacheable({ ttl: '1h', ...options }))
+  }
+
+  async function twoCaches(optionsOf: () => CacheableOptions = () => ({})): Promise<Cacheable[]> {
+    return (await membersOf(sim, ['a', 'b'])).map(group => cacheWith(group, optionsOf()))
+  }
+
+  /** Waits for a change, and until the other caches have applied it. */
+  async function settle(change: Promise<unknown>): Promise<void> {
+    await sim.until(change)
+    await sim.run(10)
   }
 
   const valuesOf = (cache: Cacheable) => sim.until(cache.getMany(KEYS))
@@ -65,36 +82,184 @@ describe('cacheable', () => {
   test.each([
     ['the default store', () => undefined],
     ['createKeyv', createKeyv],
+    ['new Keyv()', () => new Keyv()],
   ])('deletes a key everywhere from a new member that lacks it, with %s', async (_, primary) => {
     const [a, b] = await membersOf(sim, ['a', 'b'])
     const old = cacheOf(a)
     await sim.until(old.set('price', 'old'))
     await sim.run(10)
-    const late = new Cacheable({ primary: primary(), sync: { qified: new TopicBus(b).cacheable() } })
+    const late = cacheWith(b, { primary: primary() })
     await sim.until(late.delete('price'))
     await sim.run(10)
     expect(await old.get('price')).toBeUndefined()
   })
 
   test('changes its store in order, also if the store needs longer for some changes', async () => {
-    const [group] = await membersOf(sim, ['a'])
-    const sync = new TopicBus(group).cacheable()
-    const log: string[] = []
-    const handler = (topic: string, turns: number) => async () => {
-      for (let i = 0; i < turns; i++) await null
-      log.push(topic)
+    const [a, b] = await twoCaches()
+    const set = b.primary.set.bind(b.primary)
+    b.primary.set = (...args) => sim.sleep(5).then(() => set(...args))
+    await settle(Promise.all([a.set('x', 1), a.set('y', 2)]).then(() => a.delete('x')))
+    expect(await b.getMany(['x', 'y'])).toEqual([undefined, 2])
+  })
+
+  test('refuses a call without a cache, and shows the right one', async () => {
+    const bus = new TopicBus((await membersOf(sim, ['a']))[0])
+    for (const wrong of [undefined, null, { ttl: '1h' }, new Keyv()])
+      expect(() => bus.cacheable(wrong as never)).toThrow('const cache = bus.cacheable(new Cacheable({ ttl }))')
+    const cache = new Cacheable()
+    expect(bus.cacheable(cache)).toBe(cache)
+    expect(() => bus.cacheable(cache)).toThrow('already shared')
+  })
+
+  test.each<[string, (cache: Cacheable) => Promise<unknown>, unknown[]]>([
+    ['clear', cache => cache.clear(), [undefined, undefined]],
+    ['deleteMany', cache => cache.deleteMany(['absent', 'x']), [undefined, 2]],
+    ['take', cache => cache.take('y'), [1, undefined]],
+    ['a set that has expired', cache => cache.set('x', 3, -1), [undefined, 2]],
+    ['a setMany that has expired', cache => cache.setMany([{ key: 'y', value: 3, ttl: -1 }]), [1, undefined]],
+    ['getOrSet', cache => cache.delete('x').then(() => cache.getOrSet('x', async () => 3)), [3, 2]],
+  ])('shares %s', async (_, change, expected) => {
+    const [a, b] = await twoCaches(() => ({ primary: new Keyv() }))
+    await settle(b.setMany(['x', 'y'].map((key, i) => ({ key, value: i + 1 }))))
+    expect(await a.getMany(['x', 'y'])).toEqual([1, 2])
+    await settle(change(a))
+    expect([await a.getMany(['x', 'y']), await b.getMany(['x', 'y'])]).toEqual([expected, expected])
+  })
+
+  test('shares the ttl of each entry, also if the store has a default', async () => {
+    const [a, b] = await twoCaches(() => ({ primary: new Keyv({ ttl: 600_000 }) }))
+    await settle(Promise.all([a.set('v', 1), a.set('w', 1, '2h'), a.set('x', 1, Number.POSITIVE_INFINITY)]))
+    await settle(a.setMany([{ key: 'y', value: 1, ttl: '3h' }]))
+    const entries = await b.getManyRaw(['v', 'w', 'x', 'y'])
+    const minutes = entries.map(entry => Math.round(((entry!.expires ?? Infinity) - Date.now()) / 60_000))
+    expect(minutes).toEqual([10, 120, Infinity, 180])
+  })
+
+  test('follows a change of its namespace, and receives nothing after disconnect', async () => {
+    const [a, b] = await twoCaches()
+    b.namespace = 'users'
+    await settle(a.set('x', 1))
+    a.namespace = 'users'
+    await settle(a.set('y', 2))
+    await b.disconnect()
+    await settle(a.set('z', 3))
+    expect(await b.getMany(['x', 'y', 'z'])).toEqual([undefined, 2, undefined])
+  })
+
+  test('reports a store that fails, and applies the later changes', async () => {
+    const groups = await membersOf(sim, ['a', 'b'])
+    const errors = errorsOf(groups[1])
+    const [a, b] = groups.map(cacheOf)
+    b.primary.delete = () => Promise.reject(new Error('broken'))
+    await settle(a.delete('x').then(() => a.set('y', 1)))
+    expect([errors.length, await b.get('y')]).toEqual([1, 1])
+  })
+
+  describe.each([
+    ['its own store', () => () => ({ tags: true })],
+    [
+      'a secondary store',
+      (store = new Map()) =>
+        () => ({ tags: true, secondary: new Keyv({ store }) }),
+    ],
+  ])('with tags in %s', (_, newOptions) => {
+    test.each([
+      ['the writer', 0],
+      ['another member', 1],
+    ])('an invalidation at %s reaches exactly the entries with that tag', async (_, at) => {
+      const caches = await twoCaches(newOptions())
+      const [a] = caches
+      await settle(a.set('x', 1, { tags: ['red', 'green'] }))
+      await settle(a.setMany([{ key: 'y', value: 2, tags: ['blue'] }]))
+      await settle(a.set('z', 0, { tags: ['red'] }).then(() => a.set('z', 3)))
+      // One after the other, because the first read removes the tags of an invalid entry.
+      const read = async () => {
+        const values: unknown[] = []
+        for (const cache of caches) {
+          values.push(await sim.until(cache.getMany(['x', 'y', 'z'])))
+          await sim.run(10)
+        }
+        return values
+      }
+      await settle(caches[at].tags.invalidateTag('red'))
+      expect(await read()).toEqual(caches.map(() => [undefined, 2, 3]))
+      await settle(a.set('x', 4, { tags: ['red'] }))
+      await settle(caches[at].tags.invalidateTags(['blue', 'green']))
+      expect(await read()).toEqual(caches.map(() => [4, undefined, 3]))
+    })
+  })
+
+  test('shares tags after its store was replaced, and empties a cache that has no tags', async () => {
+    const groups = await membersOf(sim, ['a', 'b', 'c'])
+    const caches = groups.map((group, i) => cacheWith(group, { tags: i < 2 }))
+    caches[0].primary = new Keyv()
+    caches[1].setPrimary(new Keyv())
+    for (const cache of caches.slice(0, 2)) {
+      await settle(cache.set('x', 1, { tags: ['red'] }))
+      await settle(cache.tags.invalidateTag('red'))
+      expect(await Promise.all(caches.map(each => each.get('x')))).toEqual([undefined, undefined, undefined])
     }
-    await sync.subscribe('cache:set', { handler: handler('set', 100) })
-    await sync.subscribe('cache:delete', { id: 'x', handler: handler('delete', 0) })
-    const change = { id: '1', data: { key: 'x' } }
-    const set = sync.publish('cache:set', change).then(() => log.push('published'))
-    await sim.until(Promise.all([set, sync.publish('cache:delete', change)]))
-    expect([log[0], log.length]).toEqual(['set', 3])
-    await sync.unsubscribe('cache:delete', 'x')
-    await sim.until(sync.publish('cache:delete', change))
-    await sync.disconnect()
-    await sim.until(sync.publish('cache:set', change))
-    expect(log).toHaveLength(3)
+  })
+
+  test('evicts what it has only read from a secondary store after an outage, and leaves that store alone', async () => {
+    const groups = await membersOf(sim, ['a', 'b', 'c'])
+    const store = new Map()
+    const a = cacheWith(groups[0], { secondary: new Keyv({ store }) })
+    await settle(a.set('price', 'old'))
+    const c = cacheWith(groups[2], { secondary: new Keyv({ store }) })
+    expect(await c.get('price')).toBe('old')
+    await whileCutOff(groups, () => sim.until(a.set('price', 'new')))
+    expect(await c.get('price')).toBe('new')
+  })
+
+  test.for([
+    ['getRaw', false, 'set'],
+    ['getRaw', true, 'delete'],
+    ['getManyRaw', false, 'clear'],
+    ['getManyRaw', true, 'set'],
+  ] as const)(
+    'a slow %s of the secondary store (nonBlocking: %s) does not undo a %s',
+    async ([get, nonBlocking, change]) => {
+      const store = new Map()
+      const [a, b] = await twoCaches(() => ({ secondary: new Keyv({ store }), nonBlocking }))
+      const secondary = b.secondary!
+      await secondary.set('price', 'old')
+      const answer = Promise.withResolvers<void>()
+      const ask = secondary[get].bind(secondary) as (keys: unknown) => Promise<unknown>
+      Object.assign(secondary, { [get]: (keys: unknown) => ask(keys).finally(() => answer.promise) })
+      const reading = get === 'getRaw' ? b.get('price') : b.getMany(['price'])
+      await sim.run(1)
+      await settle(change === 'set' ? a.set('price', 'new') : change === 'delete' ? a.delete('price') : a.clear())
+      answer.resolve()
+      await settle(reading)
+      const expected = change === 'set' ? 'new' : undefined
+      expect(await b.get('price')).toBe(expected)
+      await sim.run(1)
+      expect(await b.primary.get('price')).toBe(expected)
+    },
+  )
+
+  test.for(Object.entries(FORMS))('shares every kind of change, and heals: %s', { tags: 'slow' }, async ([, form]) => {
+    allowWarnings(...FAULT_WARNINGS)
+    const site = new Site(form, 1)
+    const [a, , c] = (await site.open()).map(group => cacheWith(group, { tags: true, primary: new Keyv() }))
+    const valuesAfter = async (change: Promise<unknown>) => {
+      await site.until(change)
+      await site.run(500)
+      return c.getMany(['x', 'y', 'z'])
+    }
+    const entries = ['x', 'y', 'z'].map(key => ({ key, value: 1, tags: [key] }))
+    expect(await valuesAfter(a.setMany(entries))).toEqual([1, 1, 1])
+    expect(await valuesAfter(a.tags.invalidateTag('x'))).toEqual([undefined, 1, 1])
+    expect(await valuesAfter(a.delete('y'))).toEqual([undefined, undefined, 1])
+    expect(await valuesAfter(a.clear())).toEqual([undefined, undefined, undefined])
+    await valuesAfter(a.set('x', 'old'))
+    site.partition(['c'])
+    await site.run(OUTAGE_MS)
+    await site.until(a.set('x', 'new'))
+    await site.untilWhole()
+    await site.run(2_000)
+    expect(await c.get('x')).not.toBe('old')
   })
 
   test('slows the publishers while 64 MiB wait for its store, and loses no change', { tags: 'slow' }, async () => {
@@ -102,15 +267,17 @@ describe('cacheable', () => {
     const bus = new TopicBus(group)
     const recovery = Promise.withResolvers<void>()
     const stored: string[] = []
-    await bus
-      .cacheable()
-      .subscribe('cache:set', { handler: ({ id }) => recovery.promise.then(() => void stored.push(id)) })
+    bus.cacheable(new Cacheable()).primary.set = async key => {
+      await recovery.promise
+      stored.push(key)
+      return true
+    }
     let received = 0
     bus.subscribe('cache:set', () => received++)
     const ids = Array.from({ length: 70 }, (_, i) => String(i))
-    const data = { key: 'x', value: Buffer.alloc(1_048_576) }
+    const value = Buffer.alloc(1_048_576)
     const publishing = (async () => {
-      for (const id of ids) await bus.publish('cache:set', { id, data })
+      for (const key of ids) await bus.publish('cache:set', { data: { key, value } })
     })()
     await sim.runUntil(() => received >= 64)
     await sim.run(3_000)
@@ -148,8 +315,8 @@ describe('cacheable', () => {
   test('evicts the keys of each namespace after a gap, and keeps the later ones', { tags: 'slow' }, async () => {
     const groups = await membersOf(sim, ['a', 'b', 'c'])
     const [[a], , [c, other]] = groups.map(group => {
-      const qified = new TopicBus(group).cacheable()
-      return ['x.*', 'y'].map(namespace => new Cacheable({ namespace, sync: { qified } }))
+      const bus = new TopicBus(group)
+      return ['x.*', 'y'].map(namespace => bus.cacheable(new Cacheable({ namespace })))
     })
     await sim.until(Promise.all([a.set('price', 'old'), other.set('price', 'old')]))
     await whileCutOff(groups, () => sim.until(a.set('price', 'new')))
@@ -322,7 +489,7 @@ describe('a value that cannot be sent', () => {
 
   test.each(values)('is evicted from all caches, and reported: %s', async (_, value) => {
     const { buses, errors } = await start()
-    const caches = buses.map(bus => new Cacheable({ sync: { qified: bus.cacheable() } }))
+    const caches = buses.map(bus => bus.cacheable(new Cacheable()))
     for (const each of ['old', value]) await sim.until(caches[0].set('key', each))
     await sim.run(100)
     expect(await Promise.all(caches.map(cache => cache.get('key')))).toEqual([undefined, undefined])

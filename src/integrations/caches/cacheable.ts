@@ -1,155 +1,69 @@
+import { optionError } from '../../base/errors.js'
 import type { AdaptedBus } from '../../recipes/bus/adapted-bus.js'
-import { UNREAD_BYTES_MAX } from '../../recipes/bus/backlog.js'
-import { hasCode } from '../../recipes/reporter.js'
-import { CacheResets } from './cache-resets.js'
-import { CachedKeys } from './cached-keys.js'
+import type { CacheableCache, Entry } from './cacheable/cache.js'
+import { CacheChanges } from './cacheable/changes.js'
+import { after, afterAssignment, afterSync } from './cacheable/interception.js'
+import { hasOwnTags, LocalStore } from './cacheable/local-store.js'
 
-/** A change to a cache: a key was set or deleted. */
-interface Change {
-  readonly id: string
-  readonly data: { readonly key: string; readonly value?: unknown; readonly ttl?: number; readonly cacheId?: string }
+const USAGE =
+  'bus.cacheable takes the cache, and returns it. Write `const cache = bus.cacheable(new Cacheable({ ttl }))`, ' +
+  'without the option `sync`'
+
+const SHARED = new WeakSet<CacheableCache>()
+
+/**
+ * @internal Shares each change of the cache with the other caches of its namespace. cacheable's own `sync` does not
+ * publish `clear` or tags, and gives its transport no way to empty the cache after an outage.
+ */
+export function shareCache(bus: AdaptedBus, cache: CacheableCache): void {
+  if (typeof cache?.onHook !== 'function' || typeof cache.getNameSpace !== 'function') throw optionError(USAGE)
+  if (cache.tags === undefined) throw optionError('bus.cacheable needs version 3 of cacheable, or a later one')
+  if (SHARED.has(cache)) throw optionError('this cache is already shared. Pass a new Cacheable to bus.cacheable')
+  const changes = new CacheChanges(bus, new LocalStore(bus, cache))
+  changes.open(cache.getNameSpace())
+  SHARED.add(cache)
+  afterAssignment(cache, 'namespace', () => changes.open(cache.getNameSpace()))
+  after(cache, 'disconnect', async () => changes.close())
+  shareWrites(cache, changes)
+  shareTags(cache, changes)
+  // With a new store, the cache gets a new object `tags`.
+  for (const name of ['primary', 'secondary']) afterAssignment(cache, name, () => shareTags(cache, changes))
+  for (const name of ['setPrimary', 'setSecondary']) afterSync(cache, name, () => shareTags(cache, changes))
 }
 
-interface Handler {
-  readonly id?: string
-  readonly handler: (change: Change & { readonly providerId: string }) => Promise<void>
+/** A batch is published one key at a time, so that its size cannot overflow the queue of the bus. */
+function shareWrites(cache: CacheableCache, changes: CacheChanges): void {
+  const share = ({ key, value, tags }: Entry, ttl: number | undefined): Promise<void> =>
+    ttl !== undefined && ttl <= 0
+      ? changes.delete(key)
+      : changes.set({ key, value, ttl, ...(cache.tags.enabled && { tags: tags ?? [] }) })
+  cache.onHook('AFTER_SET', (entry: Entry) => share(entry, entry.ttl))
+  cache.onHook('AFTER_SET_MANY', async (entries: readonly Entry[]) => {
+    // Unlike the hook for one key, this one does not tell which ttl cacheable has chosen.
+    const stored = await cache.primary.getManyRaw(entries.map(({ key }) => key))
+    for (const [i, entry] of entries.entries()) {
+      const expires = stored[i] === undefined ? 0 : stored[i].expires
+      await share(entry, typeof expires === 'number' ? expires - Date.now() : undefined)
+    }
+  })
+  after(cache, 'delete', key => changes.delete(key))
+  after(cache, 'deleteMany', async keys => {
+    for (const key of keys) await changes.delete(key)
+  })
+  after(cache, 'clear', () => changes.clear())
 }
 
-/** The interface `MessageProvider` of `qified`, through which `cacheable` sends and receives changes. */
-export interface CacheableSync {
-  id: string
-  subscriptions: Map<string, Handler[]>
-  publish(topic: string, change: Change): Promise<void>
-  subscribe(topic: string, handler: Handler): Promise<void>
-  unsubscribe(topic: string, id?: string): Promise<void>
-  disconnect(): Promise<void>
-}
-
-const ID = 'tutti'
-
-/** A topic is the cache's namespace, if any, and then `cache:` with the kind of change. `reset` is tutti's own. */
-const topicFor = (kind: 'delete' | 'reset', topic: string): string => topic.replace(/:(?:set|delete)$/, `:${kind}`)
-
-/** @internal */
-export function cacheableSync(bus: AdaptedBus): CacheableSync {
-  const subscriptions = new Map<string, (Handler & { end(): void })[]>()
-  /** By the topic that deletes them. */
-  const cachedKeys = new Map<string, CachedKeys>()
-  const resets = new CacheResets(bus)
-  /**
-   * Resolves when the store has applied all changes so far. It gets them one at a time, or a fast change could overtake
-   * a slow one.
-   */
-  let stored = Promise.resolve()
-  let unstoredBytes = 0
-  let resume: (() => void) | undefined
-
-  function store(handler: Handler, change: Change, bytes: number): Promise<void> {
-    const storing = stored.then(() => handler.handler({ ...change, providerId: ID }))
-    const settled = (): void => {
-      unstoredBytes -= bytes
-      if (unstoredBytes < UNREAD_BYTES_MAX) readOn()
-    }
-    stored = storing.then(settled, settled)
-    unstoredBytes += bytes
-    if (unstoredBytes >= UNREAD_BYTES_MAX) resume ??= bus.pause()
-    return storing
+function shareTags(cache: CacheableCache, changes: CacheChanges): void {
+  const { tags } = cache
+  const invalidate = async (invalid: readonly string[]): Promise<void> => {
+    if (hasOwnTags(cache) && invalid.length > 0) await changes.invalidate(invalid)
   }
-
-  /** Notes that the local cache has this change, or is about to get it. */
-  function note(topic: string, { key, ttl }: Change['data']): void {
-    const deletion = topicFor('delete', topic)
-    const keys = cachedKeys.get(deletion)
-    if (topic === deletion) return keys?.delete(key)
-    const forgotten = keys?.add(key, ttl, Date.now()) ?? []
-    if (forgotten.length > 0) evict(deletion, forgotten)
-  }
-
-  /** Deletes keys from the local cache alone, after the changes so far and before all later ones. */
-  function evict(deletion: string, keys: Iterable<string>): void {
-    stored = stored.then(async () => {
-      const { budget } = (await bus.internals()) ?? {}
-      for (const key of keys) {
-        for (const { handler } of subscriptions.get(deletion) ?? [])
-          await handler({ id: ID, providerId: ID, data: { key } }).catch(onNotEvicted)
-        if (budget?.spend()) await budget.renewed()
-      }
-    })
-  }
-
-  const onNotEvicted = (error: unknown): void => bus.report('this cache may keep an old value', error)
-
-  /** Empties the local cache whenever changes may have passed it by. Returns a function that ends this. */
-  function watchGaps(deletion: string): () => void {
-    const keys = cachedKeys.getOrInsertComputed(deletion, () => new CachedKeys())
-    const empty = (): void => evict(deletion, keys.takeAll())
-    const ends = [bus.onMissed(empty), bus.listen(topicFor('reset', deletion), empty)]
-    return () => {
-      for (const end of ends) end()
-    }
-  }
-
-  function readOn(): void {
-    // Resuming delivers changes at once, which may pause the bus again.
-    const resumeNow = resume
-    resume = undefined
-    resumeNow?.()
-  }
-
-  async function publish(topic: string, { id, data }: Change): Promise<void> {
-    // A cache skips changes that carry its own id. Without the id, it applies its own changes in the total order, as
-    // the other caches do.
-    const { cacheId, ...change } = data
-    // By the time a delayed change arrives, the others may have a newer value. So it evicts the key instead of setting
-    // it.
-    const drop = () => publish(topicFor('delete', topic), { id, data: { key: data.key } })
-    if (topic.endsWith(':set') && !bus.hasQuorum()) return drop()
-    // qified does not pass errors on to the caller.
-    const onFailed = async (error: unknown): Promise<void> => {
-      if (!topic.endsWith(':set') || hasCode(error, 'ERR_TUTTI_LEFT', 'ERR_TUTTI_OVERFLOW'))
-        return resets.onFailed(error, topicFor('reset', topic), null)
-      bus.report('a cached value cannot be shared, so its key is evicted', error)
-      return drop()
-    }
-    await bus.publish(topic, { id, data: change }, { lost: drop, onLateFailure: onFailed }).catch(onFailed)
-    await stored
-  }
-
-  async function unsubscribe(topic: string, id?: string): Promise<void> {
-    const handlers = subscriptions.get(topic) ?? []
-    const isOver = (handler: Handler) => id === undefined || handler.id === id
-    for (const handler of handlers.filter(isOver)) handler.end()
-    subscriptions.set(
-      topic,
-      handlers.filter(handler => !isOver(handler)),
-    )
-    if (handlers.every(isOver)) cachedKeys.delete(topic)
-  }
-
-  return {
-    id: ID,
-    subscriptions,
-    async publish(topic, change) {
-      // The local cache has a value that is set, even if its message never comes back.
-      if (topic.endsWith(':set')) note(topic, change.data)
-      return publish(topic, change)
-    },
-    async subscribe(topic, handler) {
-      const stopListening = bus.listen(topic, (change, bytes) => {
-        note(topic, (change as Change).data)
-        return store(handler, change as Change, bytes)
-      })
-      const stopWatching = topic.endsWith(':delete') ? watchGaps(topic) : undefined
-      const end = (): void => {
-        stopListening()
-        stopWatching?.()
-      }
-      subscriptions.set(topic, [...(subscriptions.get(topic) ?? []), { ...handler, end }])
-    },
-    unsubscribe,
-    async disconnect() {
-      for (const topic of subscriptions.keys()) await unsubscribe(topic)
-      readOn()
-    },
-  }
+  after(tags, 'invalidateTag', tag => invalidate([tag]))
+  after(tags, 'invalidateTags', invalidate)
+  if (cache.secondary === undefined) return
+  // A read that finds an invalid entry deletes it, and removes its tags from the secondary store. The copies in the
+  // other caches would then look valid. A set without tags removes them too, but leaves an entry here.
+  after(tags, 'removeKeys', async keys => {
+    for (const key of keys) if (tags.enabled && !(await cache.primary.has(key))) await changes.delete(key)
+  })
 }

@@ -19,5 +19,5 @@ export interface AdaptedBus {
   /** Leaves the channel unread. */
   pause(): () => void
   /** Resolves when the member has joined, or with undefined if it never will. */
-  internals(): Promise<Pick<Group['internals'], 'after' | 'budget' | 'lifecycle'> | undefined>
+  internals(): Promise<Pick<Group['internals'], 'after' | 'lifecycle'> | undefined>
 }
