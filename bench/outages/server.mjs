@@ -16,7 +16,6 @@ const group = await join('orders', {
   confirm: 'majority',
   failureTimeoutMs: 3_000,
   leaveOn: ['SIGINT', 'SIGTERM'],
-  exitOnFailure: true,
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
 group.on('error', error => console.error(error))

@@ -29,7 +29,6 @@ const group = await join('bookings', {
   secret: process.env.TUTTI_SECRET,
   log,
   leaveOn: ['SIGINT', 'SIGTERM'],
-  exitOnFailure: true,
 })
 const show = await group.replicate('show', bookings)
 

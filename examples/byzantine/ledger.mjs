@@ -14,7 +14,6 @@ const group = await join('ledger', {
   },
   log: { dir: `data/${name}` },
   receive: false, // This program reads no ordinary messages.
-  exitOnFailure: true,
 })
 group.on('faulty', ({ member, proof }) => console.log(`${member.name} cheats: ${JSON.stringify(proof)}`))
 

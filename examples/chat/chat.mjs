@@ -2,7 +2,7 @@
 import { createInterface } from 'node:readline'
 import { join } from 'tutti'
 
-const group = await join('chat', { name: process.argv[2], exitOnFailure: true })
+const group = await join('chat', { name: process.argv[2] })
 const names = members => members.map(member => member.name).join(', ')
 
 group.on('view', (view, { joined, left }) => {

@@ -9,7 +9,7 @@ import { createServer } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { join } from 'tutti'
 
-const group = await join('orders', { exitOnFailure: true })
+const group = await join('orders')
 group.on('message', message => console.log(`${message.from.name}: ${message.text()}`))
 
 const server = createServer(async (request, response) => {

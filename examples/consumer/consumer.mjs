@@ -16,7 +16,6 @@ const group = await join('orders', {
   peers: process.env.PEERS,
   secret: process.env.TUTTI_SECRET,
   leaveOn: ['SIGINT', 'SIGTERM'],
-  exitOnFailure: true,
 })
 const orders = new TopicBus(group).subscribe('orders.>', { from: saved?.cursor ?? 'start' })
 

@@ -11,7 +11,6 @@ const group = await join('jobs', {
   servers: 3, // the number of members that vote; all must start, and then one may fail
   secret: process.env.TUTTI_SECRET, // without a secret, the group stays on this machine
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
-  exitOnFailure: true,
 })
 group.on('view', ({ members }) => console.log(`servers: ${members.map(({ name }) => name).join(', ')}`))
 group.on('error', error => console.error(error.message))

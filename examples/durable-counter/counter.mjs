@@ -17,7 +17,6 @@ const group = await join('counter', {
   servers: 3,
   log: { dir: `./counter-${name}` },
   leaveOn: ['SIGINT'],
-  exitOnFailure: true,
 })
 
 const counter = await group.replicate('count', {

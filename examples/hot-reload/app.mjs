@@ -6,7 +6,7 @@ import { keep, untilReload } from './reload.mjs'
 const VERSION = 'first' // change this while the server runs
 
 // One member and one copy of each state, however often this module is loaded.
-const group = await keep('group', () => join('shop', { leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true }))
+const group = await keep('group', () => join('shop', { leaveOn: ['SIGINT', 'SIGTERM'] }))
 const counts = await keep('counts', () => ReplicatedMap.open(group, 'counts'))
 
 // Listeners and leaders would keep running the old code, so this signal stops them at the next reload.

@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises'
 import { join } from 'tutti'
 
 const [file] = process.argv.slice(2)
-const group = await join('images', { partition: 'continue', leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
+const group = await join('images', { partition: 'continue', leaveOn: ['SIGINT', 'SIGTERM'] })
 group.on('stream', stream => stream.waitUntil(store(stream)).catch(error => console.error(error.message)))
 console.log(`${group.self.name} waits for an image`)
 

@@ -8,7 +8,6 @@ const group = await join('mail', {
   name: process.argv[2],
   servers: 3, // the number of members that vote; all must start, and then one may fail
   leaveOn: ['SIGINT', 'SIGTERM'],
-  exitOnFailure: true,
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
 console.log(`${group.self.name} has joined`)

@@ -4,7 +4,7 @@ import { observe } from 'tutti/observe'
 
 const [name, port = '7476'] = process.argv.slice(2)
 
-const joining = join('orders', { name, leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
+const joining = join('orders', { name, leaveOn: ['SIGINT', 'SIGTERM'] })
 createServer(observe(joining)).listen(Number(port), '127.0.0.1')
 
 const group = await joining

@@ -4,7 +4,7 @@ import { Aedes } from 'aedes'
 import { join } from 'tutti'
 import { MQEmitterTutti } from 'tutti/mqemitter'
 
-const group = await join('factory', { leaveOn: ['SIGINT', 'SIGTERM'], partition: 'continue', exitOnFailure: true })
+const group = await join('factory', { leaveOn: ['SIGINT', 'SIGTERM'], partition: 'continue' })
 
 const mq = new MQEmitterTutti(group)
 const broker = await Aedes.createBroker({ mq, persistence: mq.persistence })

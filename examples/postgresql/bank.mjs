@@ -10,7 +10,7 @@ const database = postgres(process.env.DATABASE_URL, async (client, { account, ce
   if (rowCount === 0) throw new Error(`no account ${account}`)
 })
 
-const group = await join('bank', { name, servers: 3, log: { dir: `log-${name}` }, exitOnFailure: true })
+const group = await join('bank', { name, servers: 3, log: { dir: `log-${name}` } })
 const transfers = await transactions(group, 'transfers', database)
 await transfers.waitFor(['east', 'west'])
 console.log('type an account in east, one in west, and an amount')

@@ -13,7 +13,6 @@ const group = await join('orders', {
   confirm: 'majority', // a write waits for the server that orders it, and for one other server
   failureTimeoutMs: 3_000, // must be longer than any stall of your event loop
   leaveOn: ['SIGINT', 'SIGTERM'], // the others continue at once when this server stops
-  exitOnFailure: true,
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
 // Without this listener, an exception in another listener would crash the process.

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 
-const group = await join('market', { leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
+const group = await join('market', { leaveOn: ['SIGINT', 'SIGTERM'] })
 const bus = new TopicBus(group)
 const quotes = bus.subscribe(process.argv[2] ?? 'quotes.*', { overflow: 'latest', highWaterMark: 1 })
 

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 
-const group = await join('market', { leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
+const group = await join('market', { leaveOn: ['SIGINT', 'SIGTERM'] })
 const bus = new TopicBus(group)
 // If a failure interrupts a quote, the next one makes up for it.
 const options = { retain: true, lost: () => {} }

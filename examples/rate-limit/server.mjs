@@ -4,7 +4,7 @@ import { rateLimit } from 'express-rate-limit'
 import { join } from 'tutti'
 import { TuttiStore } from 'tutti/rate-limit'
 
-const group = await join('shop', { leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true })
+const group = await join('shop', { leaveOn: ['SIGINT', 'SIGTERM'] })
 
 const app = express()
 app.use(rateLimit({ windowMs: 60_000, limit: 100, store: new TuttiStore(group) }))

@@ -25,7 +25,6 @@ const group = await join('registry', {
   secret: process.env.TUTTI_SECRET,
   meta,
   leaveOn: ['SIGINT', 'SIGTERM'],
-  exitOnFailure: true,
 })
 const services = await ReplicatedMap.open(group, 'services')
 const sessions = await ReplicatedMap.open(group, 'sessions')

@@ -8,7 +8,7 @@ const CENTS = new Map([
 ])
 
 const name = process.argv[2]
-const bus = new TopicBus(await join('shop', { name, leaveOn: ['SIGINT', 'SIGTERM'], exitOnFailure: true }))
+const bus = new TopicBus(await join('shop', { name, leaveOn: ['SIGINT', 'SIGTERM'] }))
 
 bus.respond('price.*', (count, { topic }) => {
   if (!CENTS.has(topic)) throw new Error('we do not sell that')

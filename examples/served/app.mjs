@@ -13,7 +13,6 @@ const group = await join('orders', {
   peers: PEERS, // the hosts of the dedicated servers
   secret: process.env.TUTTI_SECRET,
   leaveOn: ['SIGINT', 'SIGTERM'],
-  exitOnFailure: true,
 })
 const orders = await ReplicatedMap.open(group, 'orders')
 

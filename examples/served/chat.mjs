@@ -16,7 +16,6 @@ const group = await join('orders', {
   peers: PEERS, // the hosts of the dedicated servers
   secret: process.env.TUTTI_SECRET,
   leaveOn: ['SIGINT', 'SIGTERM'],
-  exitOnFailure: true,
 })
 const logins = rateLimit({ windowMs: 900_000, limit: 5, store: new TuttiStore(group, 'login') })
 const sessions = await ReplicatedMap.open(group, 'sessions')

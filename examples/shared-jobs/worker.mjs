@@ -10,7 +10,6 @@ const group = await join('jobs', {
   servers: ['worker-1', 'worker-2', 'worker-3'], // these vote, and must start; any further worker is a client
   meta: { pid: process.pid },
   leaveOn: ['SIGINT', 'SIGTERM'],
-  exitOnFailure: true,
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
 

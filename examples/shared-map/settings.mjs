@@ -18,7 +18,6 @@ const group = await join('settings', {
   servers: 3,
   secret: process.env.TUTTI_SECRET,
   leaveOn: ['SIGINT', 'SIGTERM'],
-  exitOnFailure: true,
 })
 const settings = await ReplicatedMap.open(group, 'settings')
 

@@ -13,7 +13,6 @@ const group = await join('show', {
   servers: 3, // only a majority has a leader, so two machines never control the lights at once
   secret: process.env.TUTTI_SECRET, // without a secret, the group stays on this machine
   leaveOn: ['SIGINT'],
-  exitOnFailure: true,
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
 const report = error => console.error(error.message)

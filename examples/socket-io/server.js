@@ -11,7 +11,7 @@ const page = readFileSync(new URL('index.html', import.meta.url))
 const http = createServer((_request, response) => response.setHeader('content-type', 'text/html').end(page))
 
 // The web servers find each other by the group's name. If the network between them is cut, each side continues.
-const group = join('chat', { partition: 'continue', exitOnFailure: true })
+const group = join('chat', { partition: 'continue' })
 const io = new Server(http, {
   adapter: createAdapter(group),
   connectionStateRecovery: {}, // a browser that was disconnected for up to two minutes receives what it has missed

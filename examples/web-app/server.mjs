@@ -24,7 +24,6 @@ const joining = join('web-app', {
   partition: 'continue',
   peers: PEERS,
   secret: process.env.TUTTI_SECRET,
-  exitOnFailure: true,
 })
 const monitor = createServer(observe(joining)).listen(Number(MONITOR_PORT) + Number(NODE_APP_INSTANCE), '127.0.0.1')
 const group = await joining

@@ -1,5 +1,6 @@
 import type { Group } from 'tutti'
 import { onAbort } from '../base/async.js'
+import { listenTo } from './shared-listeners.js'
 
 export interface PartitionOptions {
   /**
@@ -54,7 +55,7 @@ function watch(group: Group): Set<() => void> {
   }
   // A listener for views on the group itself would start the flow of the application's messages.
   group.channel('tutti/primary-side').on('view', ({ primary }) => primary && wakeAll())
-  group.on('left', wakeAll)
+  listenTo(group, 'left', wakeAll)
   WAITING.set(group, waiting)
   return waiting
 }

@@ -1,5 +1,6 @@
 import type { EventEmitter } from 'node:events'
 import type { Group, GroupEvents } from 'tutti'
+import { ownListener } from '../base/own-listeners.js'
 
 type Listener = (...args: unknown[]) => void
 
@@ -12,7 +13,7 @@ const OF_GROUP = new WeakMap<EventEmitter, Map<string, SharedListener>>()
 
 /**
  * Like `group.on`, but all integrations share one listener for each event. Node.js would take the listeners of eleven
- * buses for a leak. Returns a function that removes the listener.
+ * buses for a leak. It does not count as the application's. Returns a function that removes the listener.
  */
 export function listenTo<Name extends 'left' | 'quorum' | 'leader'>(
   group: Group,
@@ -35,5 +36,5 @@ function newSharedListener(): SharedListener {
   const callAll: Listener = (...args) => {
     for (const listener of [...listeners]) listener(...args)
   }
-  return { listeners, callAll }
+  return { listeners, callAll: ownListener(callAll) }
 }

@@ -12,7 +12,12 @@ function place() {
   const tutti = (command: string, ...args: string[]) =>
     runTutti([command, 'shop', ...args, '--interface', '127.0.0.1', '--port', `${options.port}`])
   const start = async (name: string, dir?: string): Promise<Group> => {
-    const group = await join('shop', { ...options, name, log: dir === undefined ? undefined : { dir } })
+    const group = await join('shop', {
+      ...options,
+      name,
+      log: dir === undefined ? undefined : { dir },
+      exitOnFailure: false,
+    })
     onTestFinished(() => group.leave())
     return group
   }

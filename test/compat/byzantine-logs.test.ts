@@ -98,7 +98,7 @@ async function replaceKey(dir: string) {
   const groups = await Promise.all(NAMES.map(name => start(dir, name, network)))
   for (const kind of ['key', 'pub']) renameSync(`${dir}/keys/d.${kind}`, `${dir}/keys/old-d.${kind}`)
   writeKeyPairs(`${dir}/keys`, ['d'])
-  groups[3].on('error', () => {})
+  groups[3].on('error', () => {}).on('left', () => {})
   await Promise.all(groups.map(group => group.reconfigure({ members: membersIn(dir) })))
   await groups[3].leave()
   groups[3] = await start(dir, 'd', network)

@@ -5,7 +5,7 @@ import { ReplicatedMap } from 'tutti/map'
 
 /** Next.js evaluates this module once for pages and once for routes, and again after each edit. */
 export function shop() {
-  globalThis.shop ??= join('shop', { receive: false, exitOnFailure: true }).then(async group => ({
+  globalThis.shop ??= join('shop', { receive: false }).then(async group => ({
     group,
     notes: await ReplicatedMap.open(group, 'notes'),
   }))

@@ -24,6 +24,8 @@ export const visit = (group: string, flags: NetworkFlags, signal: AbortSignal): 
     ...networkOptionsOf(flags),
     voter: false,
     receive: false,
+    // The command's pending call fails, and the command reports that.
+    exitOnFailure: false,
     signal,
     waiting: waiting => process.stderr.write(`tutti: waiting: ${printable(remedyOf(waiting, group, flags))}\n`),
   })

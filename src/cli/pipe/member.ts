@@ -119,7 +119,8 @@ export class PipeMember {
       this.#output.event('waiting', wait)
     }
     try {
-      const group = await join(name, { ...options, waiting, signal: this.#stopJoining.signal })
+      // The pipe writes its last events before it exits.
+      const group = await join(name, { ...options, exitOnFailure: false, waiting, signal: this.#stopJoining.signal })
       this.#session!.extend(pipe => EXTENSIONS.map(extension => extension.open({ ...pipe, group }, this.#flags)))
     } catch (error) {
       // A request to leave cancels joining, and the member has then left.

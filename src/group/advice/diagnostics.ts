@@ -3,6 +3,7 @@ import type { EventEmitter } from 'node:events'
 import type { DeliveredEvent, StateEvent } from '../../base/delivery.js'
 import { TuttiError } from '../../base/errors.js'
 import { healthText } from '../../base/health.js'
+import { hasApplicationListener } from '../../base/own-listeners.js'
 import type { ClockPort } from '../../base/ports.js'
 import { clause, listed } from '../../base/prose.js'
 import { adviceOn } from '../../base/slow-sequencer.js'
@@ -338,6 +339,10 @@ export class Diagnostics implements Reporter, MemberPart {
     const isHeard = call === 'send' && !NEVER_BLOCKED.includes(reason) && group.listenerCount('blocked') > 0
     if (isHeard || logger || listener || group.listenerCount('waiting') > 0 || waitingChannel.hasSubscribers) return
     this.warn('TUTTI_WAITING', text)
+  }
+
+  get isEndHandled(): boolean {
+    return hasApplicationListener(this.#group, 'left')
   }
 
   onLeft(): void {

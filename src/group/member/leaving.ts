@@ -40,6 +40,10 @@ export class Leaving {
   readonly #rejectJoin: (error: TuttiError) => void
   /** Why this member may not stay. `join` rejects once it has left, so that its name and its log are free again. */
   #refusal: TuttiError | undefined
+  /** The first error that has made this member leave. */
+  #fatalError: TuttiError | undefined
+  /** `events.once(group, 'left')` removes its listener at an 'error', so this is also noted before that event. */
+  #isEndHandled = false
 
   constructor(member: LeavingMember, group: Pick<Leaving, 'leave'>, rejectJoin: (error: TuttiError) => void) {
     this.#member = member
@@ -62,9 +66,9 @@ export class Leaving {
 
   /** Reports a fatal error, and leaves. */
   fail(error: TuttiError): void {
-    const { context, diagnostics } = this.#member
+    const { context } = this.#member
     context.lifecycle.onFatalError()
-    if (context.lifecycle.hasJoined) diagnostics.alert(error)
+    if (context.lifecycle.hasJoined) this.#alert(error)
     this.#rejectJoin(error)
     this.#leaveUnasked()
     context.lifecycle.abort()
@@ -79,6 +83,13 @@ export class Leaving {
     else this.#leaveUnasked()
     // During a wind-down, the application could still commit writes.
     if (lifecycle.phase === 'stopping') this.depart()
+  }
+
+  #alert(error: TuttiError): void {
+    const { diagnostics } = this.#member
+    this.#fatalError ??= error
+    this.#isEndHandled ||= diagnostics.isEndHandled
+    diagnostics.alert(error)
   }
 
   /** This goes through `Group.leave`, where the simulator records that a member begins to leave. */
@@ -131,8 +142,9 @@ export class Leaving {
     if (!lifecycle.hasJoined) this.#rejectJoin(this.#refusal ?? error ?? lifecycle.error)
     sends.end()
     dispatcher.end()
-    if (isUnexpected && error !== undefined) diagnostics.alert(error)
+    if (isUnexpected && error !== undefined) this.#alert(error)
+    const isHandled = this.#isEndHandled || diagnostics.isEndHandled
     diagnostics.onLeft()
-    lifecycle.settle()
+    lifecycle.settle({ error: this.#fatalError ?? lifecycle.error, isHandled })
   }
 }

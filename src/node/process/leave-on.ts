@@ -1,6 +1,7 @@
 import { constants } from 'node:os'
 import { isMainThread } from 'node:worker_threads'
 import { optionError } from '../../base/errors.js'
+import { ownListener } from '../../base/own-listeners.js'
 
 /** The part of a group that leaves. */
 interface Leaver {
@@ -42,9 +43,10 @@ export function leaveOn(signals: readonly NodeJS.Signals[], group: Leaver): void
   const listener = Object.assign(leave, { [OWN]: true })
   // First, because a listener that was added with `once` is gone when it has run.
   for (const signal of signals) process.prependListener(signal, listener)
-  group.once('left', () => {
+  const stopListening = (): void => {
     for (const signal of signals) process.off(signal, listener)
-  })
+  }
+  group.once('left', ownListener(stopListening))
 }
 
 /**

@@ -16,6 +16,7 @@ import {
 } from '../../services/machines/lock.js'
 import { warnOfWait } from '../primary-side.js'
 import { Reaper } from '../reaper.js'
+import { listenTo } from '../shared-listeners.js'
 import { isConfirmed, oncePerGroup, report } from '../shared-state.js'
 import { claimId, LockMonitor } from './monitor.js'
 
@@ -91,7 +92,7 @@ export class Locks {
     replica.on('replaced', () => this.#onReplaced())
     group.on('quorum', hasQuorum => hasQuorum && this.#review())
     group.internals.onLapse = () => this.#endLeases()
-    group.on('left', () => this.#onLeft())
+    listenTo(group, 'left', () => this.#onLeft())
     this.#review()
   }
 

@@ -5,6 +5,7 @@ import { rejectUnknownOptions } from '../../base/unknown-options.js'
 import type { MapCapture, MapEffect, MapEntries, MapEntry, Removal } from '../../services/machines/map-entries.js'
 import { isSameStored } from '../../services/machines/stored-bytes.js'
 import { checkFlag, wrongOption } from '../arguments.js'
+import { listenTo } from '../shared-listeners.js'
 import { WATCH_OPTIONS, type WatchOptions } from './options.js'
 import { type Job, SlicedQueue, STRIDE, visiting } from './sliced-queue.js'
 import { type KeyChange, type MapWatcher, Watcher } from './watcher.js'
@@ -191,7 +192,7 @@ function watchedMapsOf(group: Group): Set<MapWatchers> {
   const maps = new Set<MapWatchers>()
   OF_GROUP.set(group, maps)
   group.internals.readers.add(() => [...maps].flatMap(({ readers }) => readers))
-  group.on('left', () => {
+  listenTo(group, 'left', () => {
     for (const watchers of maps) watchers.close()
   })
   return maps

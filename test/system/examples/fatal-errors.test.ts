@@ -4,19 +4,11 @@ import { examples, killExamples } from './example.js'
 
 afterEach(killExamples)
 
-/** These end by themselves, and a fatal error rejects a call that they await. */
-const SHORT_LIVED = [
-  'consumer/publisher.mjs',
-  'large-file/send.mjs',
-  'requests/customer.mjs',
-  'transactions/shop.mjs',
-  'voting/quotes.mjs',
-]
-
-test('every example that keeps running exits when its member ends', () => {
+test('every example exits when its member fails', () => {
   const members = filesIn('examples', /\.m?js$/).filter(path => /\bjoin\b.* from 'tutti'/.test(textOf(path)))
-  const others = members.filter(path => !textOf(path).includes('exitOnFailure: true'))
-  expect(others.sort()).toEqual(SHORT_LIVED.map(file => `examples/${file}`))
+  const stays = (text: string) => /exitOnFailure|'left'/.test(text) && !text.includes('exitOnFailure: true')
+  expect(members.length).toBeGreaterThan(30)
+  expect(members.filter(path => stays(textOf(path)))).toEqual([])
 })
 
 test.each([
@@ -29,5 +21,5 @@ test.each([
 ])('%s exits with 1 after a fatal error', { tags: 'slow' }, async (file, ...args) => {
   const example = examples({ env: { TUTTI_TEST_FATAL: '1', PORT: '0' } })(file, ...args)
   expect(await example.ended).toBe(1)
-  expect(example.output).toContain('the member has ended')
+  expect(example.output).toContain('(ERR_TUTTI_REMOVED). The process exits')
 })

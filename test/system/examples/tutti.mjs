@@ -9,7 +9,7 @@ export async function join(name, options) {
   if (!process.env.TUTTI_TEST_FATAL) return joinGroup(name, { ...defaults, ...options })
   await joinGroup(name, { ...defaults, partition: options?.partition, receive: false })
   const group = await joinGroup(name, { ...defaults, ...options, servers: undefined })
-  group.on('error', () => {}).on('left', () => console.log('the member has ended'))
+  group.on('error', () => {})
   setTimeout(remove, 500, group)
   return group
 }
