@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events'
 import { aborted } from '../base/async.js'
-import { type Failure, invariant, TuttiError } from '../base/errors.js'
+import { invariant, type MemberFailure, TuttiError } from '../base/errors.js'
 import type { ExclusionReason } from '../base/types.js'
 
 /** 'stopping': the member has begun to leave, but accepts calls until the application's work has ended. */
@@ -25,7 +25,7 @@ export class Lifecycle {
   #phase: LifecyclePhase = 'joining'
   /** A fatal error has ended the membership, after `join` had resolved and before any call of `leave`. */
   #hasFailed = false
-  readonly #failed = Promise.withResolvers<Failure>()
+  readonly #failed = Promise.withResolvers<MemberFailure>()
   readonly #group: string
   readonly #left = Promise.withResolvers<void>()
   #incarnation = newController()
@@ -66,7 +66,7 @@ export class Lifecycle {
   }
 
   /** Resolves after `left`, but only if the member has failed. */
-  get failed(): Promise<Failure> {
+  get failed(): Promise<MemberFailure> {
     return this.#failed.promise
   }
 
@@ -135,7 +135,7 @@ export class Lifecycle {
    * Settles `left`, once the ports are closed and all events have been emitted.
    * @param failure  what `failed` resolves with, if the member has failed
    */
-  settle(failure: Failure): void {
+  settle(failure: MemberFailure): void {
     invariant(this.isClosed, '`leave` settles only after the member has closed')
     if (this.#cause === undefined) this.#left.resolve()
     else this.#left.reject(this.#cause)

@@ -1,6 +1,6 @@
 import { optionError } from '../../base/errors.js'
 import type { AdaptedBus } from '../../recipes/bus/adapted-bus.js'
-import type { CacheableCache, Entry } from './cacheable/cache.js'
+import type { CacheableCache, CacheEntry } from './cacheable/cache.js'
 import { CacheChanges } from './cacheable/changes.js'
 import { after, afterAssignment, afterSync } from './cacheable/interception.js'
 import { hasOwnTags, LocalStore } from './cacheable/local-store.js'
@@ -33,12 +33,12 @@ export function shareCache(bus: AdaptedBus, cache: CacheableCache): void {
 
 /** A batch is published one key at a time, so that its size cannot overflow the queue of the bus. */
 function shareWrites(cache: CacheableCache, changes: CacheChanges): void {
-  const share = ({ key, value, tags }: Entry, ttl: number | undefined): Promise<void> =>
+  const share = ({ key, value, tags }: CacheEntry, ttl: number | undefined): Promise<void> =>
     ttl !== undefined && ttl <= 0
       ? changes.delete(key)
       : changes.set({ key, value, ttl, ...(cache.tags.enabled && { tags: tags ?? [] }) })
-  cache.onHook('AFTER_SET', (entry: Entry) => share(entry, entry.ttl))
-  cache.onHook('AFTER_SET_MANY', async (entries: readonly Entry[]) => {
+  cache.onHook('AFTER_SET', (entry: CacheEntry) => share(entry, entry.ttl))
+  cache.onHook('AFTER_SET_MANY', async (entries: readonly CacheEntry[]) => {
     // Unlike the hook for one key, this one does not tell which ttl cacheable has chosen.
     const stored = await cache.primary.getManyRaw(entries.map(({ key }) => key))
     for (const [i, entry] of entries.entries()) {

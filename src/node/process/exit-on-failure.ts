@@ -1,5 +1,5 @@
 import { isMainThread } from 'node:worker_threads'
-import type { Failure } from '../../base/errors.js'
+import type { MemberFailure } from '../../base/errors.js'
 
 const REMEDY = ". To keep it running, listen for 'left', or pass exitOnFailure: false"
 
@@ -9,7 +9,7 @@ const REMEDY = ". To keep it running, listen for 'left', or pass exitOnFailure: 
  * @param failed  resolves after the events 'error' and 'left' of a member that has failed
  * @param option  the option `exitOnFailure`
  */
-export async function exitOnFailure(group: string, failed: Promise<Failure>, option?: boolean): Promise<void> {
+export async function exitOnFailure(group: string, failed: Promise<MemberFailure>, option?: boolean): Promise<void> {
   const { error, isHandled } = await failed
   if (!(option ?? !isHandled)) return
   const reason = `${error.message} (${error.code})`

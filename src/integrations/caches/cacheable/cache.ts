@@ -1,5 +1,5 @@
 /** The part of a `Keyv` that the adapter uses. */
-export interface Store {
+export interface KeyvStore {
   readonly ttl: number | undefined
   set(key: string, value: unknown, ttlMs?: number): Promise<boolean>
   getManyRaw(keys: string[]): Promise<readonly ({ readonly expires?: number | null | undefined } | undefined)[]>
@@ -19,7 +19,7 @@ export interface Tags {
 
 /** The part of a `Cacheable` that the adapter uses. */
 export interface CacheableCache {
-  readonly primary: Store
+  readonly primary: KeyvStore
   readonly secondary: object | undefined
   readonly tags: Tags
   getNameSpace(): string | undefined
@@ -33,7 +33,7 @@ export interface CacheableCache {
 }
 
 /** An entry of a cache. Without `ttl`, it never expires. It has no `tags` if its writer does not share any. */
-export interface Entry {
+export interface CacheEntry {
   readonly key: string
   readonly value: unknown
   readonly ttl?: number | undefined

@@ -1,12 +1,12 @@
 import type { AdaptedBus } from '../../../recipes/bus/adapted-bus.js'
 import { hasCode } from '../../../recipes/reporter.js'
 import { CacheResets } from '../cache-resets.js'
-import type { Entry } from './cache.js'
+import type { CacheEntry } from './cache.js'
 import type { LocalStore } from './local-store.js'
 
 /** The messages, by the end of their topic. A reset empties the caches, unless it names the tags to invalidate. */
 interface Messages {
-  set: { readonly data: Entry }
+  set: { readonly data: CacheEntry }
   delete: { readonly data: { readonly key: string } }
   reset: { readonly tags: readonly string[] } | null
 }
@@ -48,7 +48,7 @@ export class CacheChanges {
     this.#store.readOn()
   }
 
-  async set(entry: Entry): Promise<void> {
+  async set(entry: CacheEntry): Promise<void> {
     // By the time a delayed change arrives, the others may have a newer value. So it evicts the key instead.
     const evict = (): Promise<void> => this.delete(entry.key)
     if (!this.#bus.hasQuorum()) return evict()

@@ -1,4 +1,4 @@
-/** cacheable has hooks only for reads and sets. The adapter learns of other calls by replacing members of the object. */
+/** cacheable has hooks only for reads and sets. The adapter sees other calls by replacing members of the object. */
 
 type Method = (...args: never[]) => Promise<unknown>
 

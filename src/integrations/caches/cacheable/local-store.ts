@@ -1,6 +1,6 @@
 import type { AdaptedBus } from '../../../recipes/bus/adapted-bus.js'
 import { UNREAD_BYTES_MAX } from '../../../recipes/bus/backlog.js'
-import type { CacheableCache, Entry, Tags } from './cache.js'
+import type { CacheableCache, CacheEntry, Tags } from './cache.js'
 import { SecondaryReads } from './secondary-reads.js'
 
 /** The tag of each entry whose writer has not shared its tags. Every invalidation includes it. */
@@ -29,7 +29,7 @@ export class LocalStore {
     return this.#applied
   }
 
-  set({ key, value, ttl, tags = [UNKNOWN_TAGS] }: Entry, bytes: number): void {
+  set({ key, value, ttl, tags = [UNKNOWN_TAGS] }: CacheEntry, bytes: number): void {
     this.#secondaryReads.onChange(key)
     this.#enqueue(bytes, async () => {
       const cache = this.#cache
