@@ -1,6 +1,6 @@
 import { optionError } from '../../base/errors.js'
 import type { AdaptedBus } from '../../recipes/bus/adapted-bus.js'
-import type { CacheableCache, CacheEntry } from './cacheable/cache.js'
+import type { CacheableCache, CacheEntry, RawEntry } from './cacheable/cache.js'
 import { CacheChanges } from './cacheable/changes.js'
 import { after, afterAssignment, afterSync } from './cacheable/interception.js'
 import { hasOwnTags, LocalStore } from './cacheable/local-store.js'
@@ -40,7 +40,7 @@ function shareWrites(cache: CacheableCache, changes: CacheChanges): void {
   cache.onHook('AFTER_SET', (entry: CacheEntry) => share(entry, entry.ttl))
   cache.onHook('AFTER_SET_MANY', async (entries: readonly CacheEntry[]) => {
     // Unlike the hook for one key, this one does not tell which ttl cacheable has chosen.
-    const stored = await cache.primary.getManyRaw(entries.map(({ key }) => key))
+    const stored = (await cache.primary.getManyRaw(entries.map(({ key }) => key))) as (RawEntry | undefined)[]
     for (const [i, entry] of entries.entries()) {
       const expires = stored[i] === undefined ? 0 : stored[i].expires
       await share(entry, typeof expires === 'number' ? expires - Date.now() : undefined)

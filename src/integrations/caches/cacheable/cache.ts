@@ -2,7 +2,7 @@
 export interface KeyvStore {
   readonly ttl: number | undefined
   set(key: string, value: unknown, ttlMs?: number): Promise<boolean>
-  getManyRaw(keys: string[]): Promise<readonly ({ readonly expires?: number | null | undefined } | undefined)[]>
+  getManyRaw(keys: string[]): Promise<readonly unknown[]>
   has(key: string): Promise<boolean>
   delete(key: string): Promise<boolean>
   clear(): Promise<unknown>
@@ -38,4 +38,9 @@ export interface CacheEntry {
   readonly value: unknown
   readonly ttl?: number | undefined
   readonly tags?: string[] | undefined
+}
+
+/** What `getManyRaw` returns for a key that the store has. */
+export interface RawEntry {
+  readonly expires?: number | null
 }
