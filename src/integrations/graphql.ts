@@ -25,9 +25,10 @@ export function pubSub(bus: AdaptedBus): PubSub {
       return published
     },
     async subscribe(trigger, onMessage) {
+      const onGap = (error: TuttiError): void => bus.report('a GraphQL subscriber continues after a gap', error)
       subscriptions.set(
         ++lastId,
-        bus.listen(trigger, payload => onMessage(payload)),
+        bus.listen(trigger, payload => onMessage(payload), onGap),
       )
       return lastId
     },
@@ -42,6 +43,7 @@ export function pubSub(bus: AdaptedBus): PubSub {
 /**
  * Iterates over the messages of several topics, starting with this call. Messages are buffered until `next` is called.
  * If too many are unread, the iterator throws after them, because one slow client must not slow the publishers down.
+ * It also throws at a gap that no log can fill.
  */
 function iterate<T>(bus: AdaptedBus, topics: readonly string[]): AsyncIterableIterator<T> {
   const emitter = new EventEmitter()
@@ -51,13 +53,17 @@ function iterate<T>(bus: AdaptedBus, topics: readonly string[]): AsyncIterableIt
     if (unreadBytes < UNREAD_BYTES_MAX) {
       unreadBytes += bytes
       emitter.emit('message', data, bytes)
-    } else if (subscriptions.length > 0) {
-      unsubscribeAll()
+    } else {
       const problem = `this subscription has ended, because ${UNREAD_BYTES_MAX / 1_048_576} MiB of its payloads were unread`
-      emitter.emit('error', new TuttiError('ERR_TUTTI_OVERFLOW', `${problem}. Subscribe again`))
+      fail(new TuttiError('ERR_TUTTI_OVERFLOW', `${problem}. Subscribe again`))
     }
   }
-  const subscriptions = topics.map(topic => bus.listen(topic, receive))
+  const fail = (error: TuttiError): void => {
+    if (subscriptions.length === 0) return
+    unsubscribeAll()
+    emitter.emit('error', error)
+  }
+  const subscriptions = topics.map(topic => bus.listen(topic, receive, fail))
   const unsubscribeAll = (): void => {
     for (const unsubscribe of subscriptions.splice(0)) unsubscribe()
   }

@@ -10,6 +10,7 @@ import { type PubSub, pubSub } from '../integrations/graphql.js'
 import { encodeValue, MESSAGE, withWriter } from '../services/msgpack/index.js'
 import { OPEN_REQUESTS_MAX } from '../services/requests/limit.js'
 import type { AdaptedBus, Fallbacks } from './bus/adapted-bus.js'
+import { raise } from './bus/gap-repair.js'
 import { LogSubscription } from './bus/log-subscription.js'
 import {
   checkBusOptions,
@@ -76,7 +77,8 @@ interface BusEvents {
   /**
    * This member is in one group with the others again after a partition, an exclusion or a merge, and may have missed
    * messages. Clear any cache that depends on them. Subscriptions receive the retained values again. The event also
-   * comes when a hung subscription that has skipped messages is read again.
+   * comes when a hung subscription that has skipped messages is read again. A listener accepts the gap: without one,
+   * subscriptions read the missed messages from the logs, or else throw ERR_TUTTI_GAP.
    */
   missed: []
 }
@@ -110,6 +112,7 @@ export class TopicBus<
   readonly #audience: Audience = {
     routes: this.#routes,
     subscriptions: this.#subscriptions,
+    acceptsGaps: () => this.listenerCount('missed') > 0,
     onMissed: () => this.#onMissed(),
     review: () => this.#publisher.flush(),
   }
@@ -117,7 +120,7 @@ export class TopicBus<
     internals: () => this.#receiver!.channel.group.internals,
     queue: () => this.#receiver!.channel.events,
     onProgress: (subscription, hasRoom) => this.#receiver!.onProgress(subscription, hasRoom),
-    onResumed: subscription => this.#receiver!.onResumed(subscription),
+    onResumed: (subscription, hasSkippedPlain) => this.#receiver!.onResumed(subscription, hasSkippedPlain),
     onClosed: subscription => {
       this.#subscriptions.delete(subscription)
       this.#routes.delete(subscription)
@@ -231,8 +234,9 @@ export class TopicBus<
     if (typeof how !== 'function') return this.#subscribe(pattern, how as Partial<CallbackOptions>)
     rejectUnknownOptions('bus.subscribe with a callback', options, NO_OPTIONS)
     checkLiteralTopic(pattern)
+    const onGap = (error: TuttiError): void => raise(this.#receiver!.channel.group, error)
     // With the wrapper, subscribing the same function twice gives two subscriptions.
-    return this.#listen(pattern, data => how(data as never))
+    return this.#listen(pattern, data => how(data as never), onGap)
   }
 
   /**
@@ -338,7 +342,7 @@ export class TopicBus<
       hasQuorum: () => this.hasQuorum,
       publish: async (topic, data, { lost, onLateFailure } = {}) =>
         this.#publish(topic, data, { durable: false, queue: this.#adaptersQueue, lost }, onLateFailure),
-      listen: (topic, subscriber) => this.#listen(topic, subscriber),
+      listen: (topic, subscriber, onGap) => this.#listen(topic, subscriber, onGap),
       onMissed: listener => {
         this.#gapListeners.add(listener)
         return () => void this.#gapListeners.delete(listener)
@@ -422,9 +426,9 @@ export class TopicBus<
     })
   }
 
-  #listen(topic: string, subscriber: SizedSubscriber): () => void {
+  #listen(topic: string, subscriber: SizedSubscriber, onGap?: (error: TuttiError) => void): () => void {
     this.#receiver?.onSubscriber()
-    return this.#routes.addSubscriber(topic, bound(subscriber))
+    return this.#routes.addSubscriber(topic, bound(subscriber), onGap)
   }
 
   #subscribe(pattern: string, options: Partial<CallbackOptions>): Subscription {

@@ -1,4 +1,4 @@
-import type { Group } from 'tutti'
+import type { Group, TuttiError } from 'tutti'
 import type { ReportFailure } from '../reporter.js'
 import type { Outgoing } from './pending-publish.js'
 import type { SizedSubscriber } from './types.js'
@@ -12,8 +12,11 @@ export interface AdaptedBus {
   hasQuorum(): boolean
   /** Queues the message without a quorum, unless the bus has `queue: false`. */
   publish(topic: string, data: unknown, fallbacks?: Fallbacks): Promise<void>
-  /** The topic is literal, because other packages know nothing of wildcards. */
-  listen(topic: string, subscriber: SizedSubscriber): () => void
+  /**
+   * The topic is literal, because other packages know nothing of wildcards.
+   * @param onGap  with it, the bus fills a gap from the history, and calls it if that is not possible
+   */
+  listen(topic: string, subscriber: SizedSubscriber, onGap?: (error: TuttiError) => void): () => void
   /** Calls the listener just before each event 'missed'. */
   onMissed(listener: () => void): () => void
   /** Leaves the channel unread. */

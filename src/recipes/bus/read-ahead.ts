@@ -22,6 +22,8 @@ export interface BusReaders {
   readonly full: ReadonlySet<TopicSubscription>
   subscriptions(): readonly TopicSubscription[]
   hasCallbacks(): boolean
+  /** Whether messages wait behind the full subscriptions. */
+  hasUnread(): boolean
 }
 
 /** Lets the subscription of a loop that seems to await a reply read ahead, and fails the wait at the bound. */
@@ -61,9 +63,9 @@ export class SubscriptionReadAhead {
   }
 
   #onStall(loop: TopicSubscription, stall: Stall): void {
-    const { events, group } = this.#channel
+    const { group } = this.#channel
     stall.ms += STALL_MS
-    if (!events.hasUnread) return
+    if (!this.#readers.hasUnread()) return
     const hasPublished = this.#publishedAt > loop.tookAt
     const waiting = this.#readers.subscriptions().filter(each => each !== loop && each.isAwaited)
     const replies = waiting.filter(each => each.awaitsReplySince(loop.tookAt))

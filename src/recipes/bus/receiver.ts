@@ -15,15 +15,14 @@ import { listenTo } from '../shared-listeners.js'
 import { Attempts } from './attempts.js'
 import { bytesOf, dataOf, type Publication } from './backlog.js'
 import { RetainedConflicts } from './conflicts.js'
+import { GapRepair, type Readers } from './gap-repair.js'
 import { SubscriptionReadAhead } from './read-ahead.js'
 import { RetainedIndex } from './retained-index.js'
-import type { PackedRoute, Route, Routes } from './routes.js'
+import type { PackedRoute, Route } from './routes.js'
 import { NOTHING_RETAINED, type RetainedStart, type TopicSubscription } from './subscription.js'
 
 /** A `TopicBus`, as its receiver sees it. */
-export interface Audience {
-  readonly routes: Routes
-  readonly subscriptions: ReadonlySet<TopicSubscription>
+export interface Audience extends Readers {
   onMissed(): void
   /** Called when the getters of the mirror may have changed. */
   review(): void
@@ -47,6 +46,7 @@ export class Receiver {
   readonly retention: Retention | undefined
   readonly conflicts: RetainedConflicts
   readonly readAhead: SubscriptionReadAhead
+  readonly #repair: GapRepair
   #attempts: Attempts | undefined
   readonly #stopListening: () => void
   readonly #forgetReaders: () => void
@@ -87,6 +87,15 @@ export class Receiver {
       full: this.#full,
       subscriptions: () => this.#subscriptions,
       hasCallbacks: () => this.#audiences.some(({ routes }) => routes.hasSubscribers),
+      hasUnread: () => channel.events.hasUnread || this.#repair.isActive,
+    })
+    this.#repair = new GapRepair(channel, {
+      readers: () => this.#audiences,
+      deliver: (route, publication) => this.#deliver(route, publication),
+      isFull: () => this.#full.size > 0,
+      isStarting: subscription => this.#starting.has(subscription),
+      restart: subscriptions => this.#restart(subscriptions),
+      regulate: () => this.#regulate(),
     })
     channel.on('merged', () => {
       this.#hasMerged = true
@@ -129,6 +138,7 @@ export class Receiver {
     this.channel.close()
     this.retention?.close()
     this.#attempts?.close()
+    this.#repair.close()
   }
 
   /** Gives the subscription the values that were retained before the current position in the channel. */
@@ -151,13 +161,15 @@ export class Receiver {
     if (hasRoom && this.#full.delete(subscription)) this.#regulate()
   }
 
-  onResumed(subscription: TopicSubscription): void {
+  onResumed(subscription: TopicSubscription, hasSkippedPlain: boolean): void {
+    if (this.#repair.resume(subscription, hasSkippedPlain)) return
     this.#restart([subscription])
     void this.#announceGap()
   }
 
   onClosed(subscription: TopicSubscription): void {
     this.#starting.delete(subscription)
+    this.#repair.onClosed(subscription)
     if (this.#full.delete(subscription)) queueMicrotask(() => this.#regulate())
   }
 
@@ -172,6 +184,7 @@ export class Receiver {
   }
 
   #receive(message: Message): void {
+    this.#repair.onMessage(message)
     if (message === this.#mirrored.first?.message) {
       const publication = this.#mirrored.shift()!
       this.#readCount++
@@ -233,7 +246,8 @@ export class Receiver {
     // A subscription cannot be read until it has started. Only parking lets its start pass a paused channel, and there
     // is none in a Byzantine group or between views.
     const isFull = hasParking ? this.#full.size > 0 : [...this.#full].some(each => !this.#starting.has(each))
-    const isPaused = isFull || this.#isMissedDue || (this.#pauses > 0 && !this.#hasLeft)
+    if (this.#full.size === 0) this.#repair.wake()
+    const isPaused = isFull || this.#isMissedDue || this.#repair.isActive || (this.#pauses > 0 && !this.#hasLeft)
     const resume = this.#resume
     this.#resume = isPaused ? (resume ?? this.channel.events.pause()) : undefined
     // Otherwise each message would enter the scope by itself.
@@ -249,9 +263,16 @@ export class Receiver {
     return this.#audiences.flatMap(({ subscriptions }) => [...subscriptions])
   }
 
+  /** The subscriptions that may lack what a replaced state has. */
+  get #outdated(): TopicSubscription[] {
+    return this.#subscriptions.filter(each => !this.#repair.holds(each) && !this.#repair.isFilled(each))
+  }
+
   #onView(view: View, { stayed }: ViewChange): void {
     const hasMissed = this.#hasMerged || stayed.length === 0
-    if (hasMissed || this.#isReplaced) this.#restart(this.#subscriptions)
+    this.#repair.onView(view, hasMissed)
+    if (hasMissed) this.#restart(this.#subscriptions.filter(each => !this.#repair.holds(each)))
+    else if (this.#isReplaced) this.#restart(this.#outdated)
     this.#view = view
     this.#hasMerged = this.#isReplaced = false
     if (hasMissed) void this.#announceGap()
@@ -321,6 +342,7 @@ export class Receiver {
   #finish(start: Start, retained: RetainedStart): void {
     for (const subscription of this.#waitingFor(start)) {
       this.#starting.delete(subscription)
+      this.#repair.onStarted(subscription)
       subscription.retain(retained)
     }
   }
@@ -350,7 +372,7 @@ export class Receiver {
       onReplaced: () => {
         this.#index = undefined
         if (this.#view !== group.view) this.#isReplaced = true
-        else this.#restart(this.#subscriptions.filter(subscription => !this.#starting.has(subscription)))
+        else this.#restart(this.#outdated.filter(subscription => !this.#starting.has(subscription)))
       },
       onDiscarded: () =>
         group.internals.warn(

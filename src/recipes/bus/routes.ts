@@ -1,4 +1,4 @@
-import type { Message } from 'tutti'
+import type { Message, TuttiError } from 'tutti'
 import { PatternTree, TOPIC_PATTERNS } from '../../base/pattern-tree.js'
 import { type Headed, TOPICS_MAX, TopicCache } from '../../services/machines/topic-cache.js'
 import type { TopicSubscription } from './subscription.js'
@@ -18,11 +18,19 @@ export interface PackedRoute extends Route, Headed {
   readonly readers: number
 }
 
+/** A subscriber that gets every message, or else is told. */
+export interface StrictSubscriber {
+  readonly topic: string
+  onGap(error: TuttiError): void
+  remove(): void
+}
+
 /**
  * The subscribers and subscriptions of a bus. A message finds them by the bytes of its topic, without decoding
  * anything.
  */
 export class Routes {
+  readonly strict = new Map<SizedSubscriber, StrictSubscriber>()
   readonly #subscribers = new Map<unknown, Set<SizedSubscriber>>()
   readonly #patterns = new PatternTree<TopicSubscription>(TOPIC_PATTERNS)
   readonly #byTopic = new Map<unknown, Route>()
@@ -37,19 +45,23 @@ export class Routes {
   }
 
   /** Returns a function that removes the subscriber. */
-  addSubscriber(topic: unknown, subscriber: SizedSubscriber): () => void {
+  addSubscriber(topic: string, subscriber: SizedSubscriber, onGap?: StrictSubscriber['onGap']): () => void {
     const subscribers = this.#subscribers.get(topic) ?? new Set()
     this.#subscribers.set(topic, subscribers.add(subscriber))
     this.#forget()
-    return () => {
+    const remove = (): void => {
       subscribers.delete(subscriber)
+      this.strict.delete(subscriber)
       if (subscribers.size === 0 && this.#subscribers.get(topic) === subscribers) this.#subscribers.delete(topic)
       this.#forget()
     }
+    if (onGap !== undefined) this.strict.set(subscriber, { topic, onGap, remove })
+    return remove
   }
 
   removeSubscribers(): void {
     this.#subscribers.clear()
+    this.strict.clear()
     this.#forget()
   }
 

@@ -21,8 +21,9 @@ const HUNG_MS = 1_000
  * What a subscription does with new messages. It is 'open' unless it was hung when its member was excluded as slow.
  * From then until its next read, it holds nobody up: it is 'draining' the messages from before the exclusion, is 'shut'
  * at the gap, and is 'skipping' once a later message has come. So the gap is longer for this reader alone.
+ * It is 'deferred' instead if it will read the gap from the history.
  */
-type Intake = 'open' | 'draining' | 'shut' | 'skipping'
+type Intake = 'open' | 'draining' | 'shut' | 'skipping' | 'deferred'
 
 /** What a subscription starts with, and continues with after a gap. */
 export interface RetainedStart {
@@ -45,7 +46,7 @@ export interface SubscriptionHost {
    */
   onProgress(subscription: TopicSubscription, hasRoom: boolean): void
   /** The subscription has skipped messages, and takes them again. */
-  onResumed(subscription: TopicSubscription): void
+  onResumed(subscription: TopicSubscription, hasSkippedPlain: boolean): void
   onClosed(subscription: TopicSubscription): void
   onMalformed(): void
 }
@@ -97,6 +98,7 @@ export class TopicSubscription implements Subscription, Reader {
   /** When it became full or was last read, whichever is later. */
   #stuckSinceMs = 0
   #intake: Intake = 'open'
+  #hasSkippedPlain = false
   #isEnded = false
   /** The error with which the next call of `next` rejects. */
   #error: unknown
@@ -117,6 +119,15 @@ export class TopicSubscription implements Subscription, Reader {
 
   get slowsPublishers(): boolean {
     return this.#overflow === 'wait'
+  }
+
+  /** Whether its options ask for every message. */
+  get isStrict(): boolean {
+    return this.slowsPublishers && this.#missed === undefined
+  }
+
+  get isHung(): boolean {
+    return this.#intake !== 'open'
   }
 
   get isEnded(): boolean {
@@ -191,9 +202,13 @@ export class TopicSubscription implements Subscription, Reader {
     }
     this.#reportProgress()
     if (result !== DONE || this.#error === undefined) return Promise.resolve(result)
+    return Promise.reject(this.#takeError())
+  }
+
+  #takeError(): unknown {
     const error = this.#error
     this.#error = undefined
-    return Promise.reject(error)
+    return error
   }
 
   async return(): Promise<Result> {
@@ -224,7 +239,7 @@ export class TopicSubscription implements Subscription, Reader {
    * that only while its reader keeps up, because the messages of a turn arrive all at once, before any reader can run.
    */
   push(publication: Publication): boolean {
-    if (this.#intake === 'shut' || this.#intake === 'skipping') return this.#skip()
+    if (this.#intake !== 'open' && this.#intake !== 'draining') return this.#skip(publication)
     const hadUnread = this.#backlog.size > 0 || this.#hasUnread()
     this.dropped += this.#backlog.push(publication)
     this.#beganAt = 0
@@ -246,6 +261,11 @@ export class TopicSubscription implements Subscription, Reader {
     this.#intake = 'draining'
     this.#isFull = false
     this.#feed.onProgress(this, true)
+  }
+
+  /** The hung subscription ignores all messages until its next read. */
+  defer(): void {
+    this.#intake = 'deferred'
   }
 
   /** Makes the bus stop waiting for the reader, unless that catches up in the first turn in which it may run. */
@@ -272,7 +292,7 @@ export class TopicSubscription implements Subscription, Reader {
    * Holds back later messages until `retain` is called. Its values replace any retained values that are still unread.
    */
   awaitRetained(): void {
-    if (this.#intake === 'draining') this.#intake = 'shut'
+    if (this.#intake === 'draining' || this.#intake === 'deferred') this.#intake = 'shut'
     if (this.#earlier.size === 0) [this.#earlier, this.#backlog] = [this.#backlog, this.#earlier]
     while (this.#backlog.size > 0) this.dropped += this.#earlier.push(this.#backlog.shift()!)
     this.#hasGap = this.#missed !== undefined
@@ -300,6 +320,13 @@ export class TopicSubscription implements Subscription, Reader {
     this.#feed.onClosed(this)
   }
 
+  /** Like `end`, but the loop throws after the unread messages. */
+  endWith(error: unknown): void {
+    if (this.#isEnded) return
+    this.#error = error
+    this.end()
+  }
+
   fail(error: unknown): void {
     if (!this.#isEnded) this.#throw(error)
   }
@@ -311,8 +338,10 @@ export class TopicSubscription implements Subscription, Reader {
     this.close()
   }
 
-  #skip(): false {
+  #skip({ isRetain }: Publication): false {
+    if (this.#intake === 'deferred') return false
     this.dropped++
+    this.#hasSkippedPlain ||= !isRetain
     if (this.#intake === 'skipping') return false
     this.#intake = 'skipping'
     const problem = `${this.subject} is full and is not being read, so it skips messages until its next read`
@@ -321,9 +350,11 @@ export class TopicSubscription implements Subscription, Reader {
   }
 
   #reopen(): void {
-    const hasSkipped = this.#intake === 'skipping'
+    const hasSkipped = this.#intake === 'skipping' || this.#intake === 'deferred'
+    const hasSkippedPlain = this.#hasSkippedPlain
     this.#intake = 'open'
-    if (hasSkipped && !this.#isEnded) this.#feed.onResumed(this)
+    this.#hasSkippedPlain = false
+    if (hasSkipped && !this.#isEnded) this.#feed.onResumed(this, hasSkippedPlain)
   }
 
   #buffered(): number {
@@ -384,7 +415,10 @@ export class TopicSubscription implements Subscription, Reader {
       const result = this.#take()
       if (result === undefined) return
       // `missed` may have ended the subscription.
-      this.#readers.shift()?.resolve(result)
+      const reader = this.#readers.shift()
+      if (reader === undefined) return
+      if (result === DONE && this.#error !== undefined) reader.reject(this.#takeError())
+      else reader.resolve(result)
     }
   }
 

@@ -56,7 +56,8 @@ export interface SubscribeOptions {
   readonly overflow?: Overflow | undefined
   /**
    * Called where the sequence has a gap: after the loop has handled the messages from before a separation, and before
-   * it gets the retained values again. If it throws, so does the loop.
+   * it gets the retained values again. If it throws, so does the loop. Without it, and without a listener for
+   * 'missed', a subscription with 'wait' reads the gap from the logs, or else throws ERR_TUTTI_GAP.
    */
   readonly missed?: (() => void) | undefined
   /** Ends the subscription. A loop over it throws ERR_TUTTI_ABORTED. */
