@@ -28,11 +28,13 @@ function history() {
     const options = { pattern: '*', overflow: 'wait', highWaterMark: 2 } as const
     const result = { yields: [got(1, true), got(5), got(6)], dropped: 0, unreadMax: 2, isComplete: true }
     const subscription: SubscriptionRecord = { ...options, begin: 4, segment: 0, isStartCalm: true, ...result }
-    return { id, receipts, subscriptions: [subscription], life: 0, gaps: [], isFinal: true }
+    const strict = [{ pattern: '*', begin: 1, ids: [1, 2, 4, 5, 6], hasThrown: false, isComplete: true }]
+    return { id, receipts, subscriptions: [subscription], strict, life: 0, gaps: [], isFinal: true }
   })
   const [subscription] = b.subscriptions
   const trace: TraceLine[] = []
-  return { calls, processes: [a, b], trace, got, receipts: b.receipts, subscription, yields: subscription.yields }
+  const parts = { receipts: b.receipts, subscription, yields: subscription.yields, strict: b.strict[0] }
+  return { calls, processes: [a, b], trace, hasLogs: false, got, ...parts }
 }
 
 test('a correct history passes', () => {
@@ -52,7 +54,7 @@ test('two values of one view do not conflict, even if a publisher crashes before
 test.each([
   [['misled', 'merged'], undefined, []],
   [['misled', 'merged'], 3, ['topic-confirmation']],
-  [['merged'], undefined, ['topic-no-gap', 'topic-confirmation']],
+  [['merged'], undefined, ['topic-no-gap', 'subscription-whole', 'topic-confirmation']],
 ])(
   'after the events %j with servers: %s, a confirmed message of a side that gives way breaks %j',
   (events, servers, broken) => {
@@ -66,6 +68,7 @@ test.each([
       id: 'c',
       receipts,
       subscriptions: [],
+      strict: [],
       life: 1,
       gaps: [],
       isFinal: false,
@@ -74,6 +77,13 @@ test.each([
     expect([...new Set(checkTopics(split).map(({ checker }) => checker))]).toEqual(broken)
   },
 )
+
+test('without logs, a subscription may throw at a separation, and may skip retained messages', () => {
+  const separated = history()
+  separated.processes[1].life++
+  assign(separated.strict, { ids: [4], hasThrown: true, isComplete: false })
+  expect(checkTopics(separated)).toEqual([])
+})
 
 const GAP = { lineage: 'L', view: 7, hasRejoined: false }
 const merged = (won: boolean, process = 'b') => ({ process, event: 'merged', lineage: 'L', won })
@@ -187,6 +197,24 @@ test.each<[string, string, (broken: ReturnType<typeof history>) => unknown]>([
     'subscription-stream',
     'got 1 and dropped 0 of 2',
     ({ subscription, yields }) => yields.splice(1, 1) && assign(subscription, { overflow: 'drop-oldest' }),
+  ],
+  ['subscription-whole', 'skipped 4', ({ strict }) => assign(strict, { ids: [1, 2, 5, 6] })],
+  ['subscription-whole', 'skipped 6', ({ strict }) => strict.ids.pop()],
+  [
+    'subscription-whole',
+    'skipped 4',
+    ({ strict }) => assign(strict, { ids: [1, 5], hasThrown: true, isComplete: false }),
+  ],
+  ['subscription-whole', 'a repeat', broken => assign(broken, { hasLogs: true }).strict.ids.push(6)],
+  ['subscription-whole', 'a wrong order', broken => assign(broken, { hasLogs: true }).strict.ids.reverse()],
+  ['subscription-refusal', 'without a gap', ({ strict }) => assign(strict, { hasThrown: true })],
+  [
+    'subscription-refusal',
+    'although the logs have the gap',
+    broken => {
+      assign(broken, { hasLogs: true }).processes[1].life++
+      broken.strict.hasThrown = true
+    },
   ],
   ['subscription-gap', 'after the gap that follows it', ({ yields }) => assign(yields[1], { markedSegment: 1 })],
   [

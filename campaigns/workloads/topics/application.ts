@@ -4,6 +4,7 @@ import type { Group } from '../../../src/group/group.js'
 import type { PublishOptions, Subscription, TopicBus } from '../../../src/recipes/bus.js'
 import type { JoinOptions } from '../../../src/runtime/join-options.js'
 import type { SeededRandom } from '../../../src/sim/random.js'
+import { THIS_RELEASE } from '../../../src/sim/release.js'
 import { isRefusalOfLeaver } from '../../cluster/faults.js'
 import type { Application, HostProcess } from '../../cluster/process.js'
 import type { Timeline } from '../../cluster/timeline.js'
@@ -13,6 +14,7 @@ import {
   outcomeOf,
   type ProcessRecord,
   type PublisherStanding,
+  type StrictRecord,
   type SubscriptionRecord,
   type Token,
   type TopicCall,
@@ -74,6 +76,7 @@ export class TopicsApplication implements Application {
       id: process.id,
       receipts: [],
       subscriptions: [],
+      strict: [],
       life: 0,
       gaps: [],
       isFinal: false,
@@ -133,6 +136,7 @@ export class TopicsApplication implements Application {
 
   finish(): void {
     this.record.isFinal = true
+    for (const record of this.record.strict) record.isComplete = !record.hasThrown
     for (const { record, subscription } of this.#readers)
       Object.assign(record, { isComplete: true, dropped: subscription.dropped })
   }
@@ -180,6 +184,11 @@ export class TopicsApplication implements Application {
     group.on('quorum', () => this.#quorumLosses++)
     group.on('error', error => this.process.isRunning && this.#onLateFailure(error))
     this.#bus = bus
+    if (release === THIS_RELEASE && scene.random.chance(0.7)) {
+      const strictBus = new release.TopicBus(group)
+      for (const delayMs of [0, 2])
+        this.#readStrictly(strictBus, delayMs).catch(error => scene.timeline.onFailed(id, error))
+    }
     if (scene.random.chance(0.8)) this.#subscribeAny()
     if (scene.random.chance(0.5)) this.act()
   }
@@ -302,6 +311,39 @@ export class TopicsApplication implements Application {
     this.record.subscriptions.push(reader.record)
     this.#readers.add(reader)
     this.#read(reader, delayMs).catch(error => this.#scene.timeline.onFailed(this.process.id, error))
+  }
+
+  /** Reads without accepting gaps, and subscribes again when the subscription has thrown at one. */
+  async #readStrictly(bus: TopicBus, delayMs: number): Promise<void> {
+    const { random, timeline } = this.#scene
+    const [pattern, highWaterMark] = [random.pick(PATTERNS), random.pick([1, 3, 1_000])]
+    const record: StrictRecord = {
+      pattern,
+      begin: this.record.receipts.length,
+      ids: [],
+      hasThrown: false,
+      isComplete: false,
+    }
+    this.record.strict.push(record)
+    try {
+      for await (const { data, retained } of bus.subscribe(pattern, { highWaterMark })) {
+        if (retained) continue
+        const id = data as number
+        record.ids.push(id)
+        const isLive = this.record.receipts.some(receipt => receipt.id === id)
+        timeline.count(
+          this.process.id,
+          isLive ? 'messages read strictly' : 'messages filled in',
+          `${id} for ${pattern}`,
+        )
+        if (delayMs > 0 && !this.#isCalm && !this.#scene.readsAtFullSpeed) await this.process.sleep(delayMs)
+      }
+    } catch (error) {
+      if ((error as TuttiError).code !== 'ERR_TUTTI_GAP') throw error
+      record.hasThrown = true
+      timeline.count(this.process.id, 'gaps thrown', pattern)
+      return this.#readStrictly(bus, delayMs)
+    }
   }
 
   #unsubscribe(reader: Reader): void {

@@ -149,6 +149,34 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
       }
   },
 
+  /**
+   * A subscription that has accepted no gaps skips no plain message, up to the place where it throws. With logs, it gets
+   * its messages once and in order.
+   */
+  *'subscription-whole'({ receipts, strict }, { calls, ordered, hasLogs }) {
+    const isOwn = ({ id, isUndone }: TopicReceipt): boolean => isOrdered(calls[id]) && !isUndone
+    for (const { pattern, begin, ids, isComplete } of strict) {
+      const before = receipts.slice(0, begin).findLast(isOwn)?.token
+      const first = before === undefined ? receipts.find(isOwn)?.token : before + 1n
+      if (first === undefined) continue
+      const all = ordered.filter(({ token, topic }) => token! >= first && matches(pattern, topic))
+      const got = ids.filter(id => all.some(each => each.id === id))
+      const end = isComplete ? all.length : all.findIndex(({ id }) => id === got.at(-1)) + 1
+      const skipped = all.slice(0, end).find(({ id }) => calls[id].kind === 'plain' && !got.includes(id))
+      if (skipped !== undefined) yield `skipped ${skipped.id} in the subscription to ${pattern}, and did not throw`
+      const order = all.map(({ id }) => id)
+      if (hasLogs && !isSubsequence(got, order)) yield `has a repeat or a wrong order in the subscription to ${pattern}`
+    }
+  },
+
+  /** Such a subscription throws only after a separation without logs, or after a merge. */
+  *'subscription-refusal'({ id, strict, life }, { hasLogs, trace }) {
+    const hasMerged = trace.some(line => line.process === id && 'event' in line && line.event === 'merged')
+    if (hasMerged || (life > 0 && !hasLogs)) return
+    for (const { pattern, hasThrown } of strict)
+      if (hasThrown) yield `threw for ${pattern}, ${life > 0 ? 'although the logs have the gap' : 'without a gap'}`
+  },
+
   /** A message without `queue: true` whose call has resolved reaches every member that stays in the group. */
   *'topic-confirmation'({ receipts, life, isFinal }, { calls }) {
     const first = receipts.find(({ id }) => isOrdered(calls[id]))?.token

@@ -95,6 +95,19 @@ export interface SubscriptionRecord {
   isComplete: boolean
 }
 
+/** A subscription that has accepted no gaps: it has default options, and its bus has no listener for 'missed'. */
+export interface StrictRecord {
+  readonly pattern: string
+  /** How many receipts its process had at the beginning. */
+  readonly begin: number
+  /** The messages that it has yielded, without the retained values. */
+  readonly ids: number[]
+  /** Whether it has thrown ERR_TUTTI_GAP. */
+  hasThrown: boolean
+  /** Whether it was open at the end of the run, and was read to its end. */
+  isComplete: boolean
+}
+
 /** An event 'missed', described by the last view that the bus had read. */
 export interface MissedEvent {
   readonly lineage: string
@@ -107,6 +120,7 @@ export interface ProcessRecord {
   readonly id: string
   readonly receipts: TopicReceipt[]
   readonly subscriptions: SubscriptionRecord[]
+  readonly strict: StrictRecord[]
   /** How many separations have begun. */
   life: number
   readonly gaps: MissedEvent[]
@@ -115,6 +129,7 @@ export interface ProcessRecord {
 }
 
 export interface TopicsHistory {
+  readonly hasLogs: boolean
   /** The calls, by id. */
   readonly calls: readonly TopicCall[]
   readonly processes: readonly ProcessRecord[]

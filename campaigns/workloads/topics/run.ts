@@ -78,7 +78,8 @@ class TopicsRun {
   }
 
   play(): Promise<Verdict> {
-    const history = { calls: this.#scene.calls, processes: this.#processes, trace: this.#cluster.sim.trace }
+    const { calls, hasLogs } = this.#scene
+    const history = { calls, hasLogs, processes: this.#processes, trace: this.#cluster.sim.trace }
     return this.#cluster.verdict(this.#schedule(), () => ({ violations: checkTopics(history) }))
   }
 

@@ -7,7 +7,7 @@ import type { TopicsHistory } from './history.js'
  */
 export function watchSplit(
   { sim, options }: SimCluster,
-  { calls, processes }: Omit<TopicsHistory, 'trace'>,
+  { calls, processes }: Pick<TopicsHistory, 'calls' | 'processes'>,
 ): () => void {
   const [firstLine, firstCall] = [sim.trace.length, calls.length]
   const firstReceipts = processes.map(({ receipts }) => receipts.length)

@@ -3,7 +3,7 @@
 
 import { NOTHING } from '../../base/async.js'
 import type { DeliveredEvent, StateEvent } from '../../base/delivery.js'
-import type { View, ViewEvent } from '../../base/types.js'
+import type { Member, View, ViewEvent } from '../../base/types.js'
 import type { MemberContext } from '../../runtime/context.js'
 import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL } from '../../runtime/traffic.js'
@@ -144,9 +144,12 @@ export class Gaps {
 
   #onPassed({ view, agreed, change, index = 0 }: ViewEvent): void {
     const [last, after, merge] = [this.#view, this.#brokenAfter, this.#merge]
-    const followsGap = change.stayed.length === 0 || after !== undefined
+    // A member that continues the group by itself defines what the group has. If another side lives, a merge follows.
+    const isHeir = merge === undefined && last?.members.some(this.#isSelf) === true
+    const followsGap = (change.stayed.length === 0 && !isHeir) || after !== undefined
     if (last !== undefined && (followsGap || merge !== undefined)) {
-      const isOneHistory = merge === undefined && last.origin === agreed.origin && last.staleAt === agreed.staleAt
+      const isOneHistory =
+        merge === undefined && last.origin === agreed.origin && (isHeir || last.staleAt === agreed.staleAt)
       const isLogged = after !== undefined && agreed.logged && isOneHistory
       const range = isLogged ? { after, until: agreed.tokenBase + index } : undefined
       this.#gaps.set(view, { range, absence: { views: this.#lastViews(), until: agreed.tag, merge } })
@@ -158,6 +161,8 @@ export class Gaps {
     this.#brokenAfter = this.#merge = undefined
   }
 
+  readonly #isSelf = ({ incarnation }: Member): boolean => incarnation === this.#context.engine.self.incarnation
+
   /** A side that has continued alone has ended the shared view in its own way, so only its beginning is certain. */
   #lastViews(): Absence['views'] {
     const first = this.#views.findLastIndex(({ followsGap }) => followsGap)
@@ -166,9 +171,9 @@ export class Gaps {
   }
 
   #ask(inquiry: Inquiry): void {
-    const { latestView: view, engine, driver } = this.#context
+    const { latestView: view, driver } = this.#context
     if (view === null) return
-    const others = view.members.map(({ incarnation }) => incarnation).filter(each => each !== engine.self.incarnation)
+    const others = view.members.filter(member => !this.#isSelf(member)).map(({ incarnation }) => incarnation)
     if (others.length === 0 || !hasFeature(view, GAP_QUESTIONS)) return inquiry.end()
     // The members that have come with a merge are the last ones.
     const hasWon = inquiry.question[3].merge === 'won'

@@ -1,5 +1,5 @@
 import type { JoinOptions } from 'tutti'
-import { type PublishOptions, type SubscribeOptions, TopicBus } from 'tutti/bus'
+import { type PublishOptions, type SubscribeOptions, TopicBus, type TopicMessage } from 'tutti/bus'
 import { describe, expect, test } from 'vitest'
 import { FORMS, type FormName } from '../../contract/forms.js'
 import { OUTAGE_MS, Site } from '../../contract/site.js'
@@ -9,12 +9,14 @@ allowWarnings(...FAULT_WARNINGS, 'TUTTI_SLOW_READER')
 
 const RETAIN = { retain: true }
 const SLOW = { tags: 'slow' } as const
+// biome-ignore lint/suspicious/noThenProperty: it is the name of the option
+const SLOW_MEMBER = { afterMs: 3_000, then: 'exclude' } as const
 const GAP = 'ERR_TUTTI_GAP'
 
 const upTo = (end: number) => Array.from({ length: end }, (_, i) => i)
 
 /** Notes the data, retained values in brackets, and then the code of the error. */
-function collect(messages: AsyncIterable<any>): unknown[] {
+function collect(messages: AsyncIterable<Partial<TopicMessage>>): unknown[] {
   const got: unknown[] = []
   const read = async () => {
     for await (const each of messages) got.push(each.retained ? [each.data] : (each.data ?? each))
@@ -86,7 +88,8 @@ describe.each(['logs', 'serve'] as const)('in the form %s', form => {
     await sim.untilWhole()
     await publish('n', 4)
     await sim.run(1_000)
-    expect(got).toEqual([[2], 3, 4])
+    // A server has the retained values at once, and a client must wait for them.
+    expect(got).toEqual(form === 'logs' ? [[0], 1, 2, 3, 4] : [[2], 3, 4])
   })
 
   test('a hung subscription holds nobody up, and gets every message later', SLOW, async () => {
@@ -121,16 +124,35 @@ describe.each(['logs', 'serve'] as const)('in the form %s', form => {
 })
 
 test('a subscription throws if the servers no longer have its gap', SLOW, async () => {
-  const { sim, a, b, publish, stall, read } = await open('logs', { log: { dir: 'log', keepMs: 0 } })
+  allowWarnings('TUTTI_HISTORY_SHORT')
+  const log = { dir: 'log', checkpointBytes: 20_000, keepBytes: 20_000 }
+  const { publish, stall, read } = await open('logs', { log })
   const got = read('n')
   await publish('n', 0)
   await stall(async () => {
     await publish('n', 1)
-    for (const group of [a, b]) await sim.until(group.checkpoint())
-  })
+    for (let i = 0; i < 50; i++) await publish('other', new Uint8Array(5_000))
+  }, 2 * OUTAGE_MS)
   await publish('n', 2)
   expect(got).toEqual([0, GAP])
 })
+
+test.for(['servers', 'logs'] as const)(
+  'a member that re-forms the group has no gap in the form %s',
+  SLOW,
+  async form => {
+    const { sim, c, bus, publish, read } = await open(form)
+    const got = read('n')
+    await publish('n', 0)
+    sim.kill('ab')
+    await sim.run(OUTAGE_MS)
+    await sim.until(Promise.resolve(c.reform()))
+    await sim.run(OUTAGE_MS)
+    await sim.until(Promise.all([sim.boot('a'), bus.publish('n', 1)]))
+    await sim.run(1_000)
+    expect(got).toEqual([0, 1])
+  },
+)
 
 describe.each(['default', 'servers'] as const)('in the form %s', form => {
   test('only the readers of a missed plain message throw', form === 'servers' ? {} : SLOW, async () => {
@@ -200,8 +222,10 @@ test('a subscription throws if nobody has recorded the topics of its gap', SLOW,
 
 test('a hung subscription without logs throws after its unread messages', SLOW, async () => {
   allowWarnings('TUTTI_MESSAGES_DROPPED')
-  const slowMember = { afterMs: 3_000, then: 'exclude' } as const
-  const { sim, bus, publisher, publish } = await open('servers', { slowMember, limits: { windowBytesMax: 16_384 } })
+  const { sim, bus, publisher, publish } = await open('servers', {
+    slowMember: SLOW_MEMBER,
+    limits: { windowBytesMax: 16_384 },
+  })
   const subscription = bus.subscribe('n', { highWaterMark: 1 })
   await sim.run(300)
   await publish('n', 0)
