@@ -34,6 +34,8 @@ interface PastView {
   readonly tag: number
   /** Of the last message before it. */
   readonly index: number
+  /** Up to here, all members of the view have the same messages. Each side of a partition ends it in its own way. */
+  sharedIndex: number
   readonly followsGap: boolean
   readonly isFounder: boolean
 }
@@ -60,9 +62,6 @@ export class Gaps {
   readonly #inquiries = new Map<number, Inquiry>()
   readonly #early = new EarlyMessages<GapQuestion>()
   #view: AgreedView | undefined
-  #viewCount = 0
-  /** Of the last safe message. The group may have given the later indexes to other messages. */
-  #safeIndex = 0
   #merge: Absence['merge']
   /** In a group with logs: the token after which the deliveries have broken off since the last view. */
   #brokenAfter: number | undefined
@@ -104,9 +103,11 @@ export class Gaps {
   /** Takes each event that has passed the gate. */
   onEvent(event: DeliveredEvent | StateEvent): void {
     if (event.type === 'messages') {
-      if (event.safe && event.index !== undefined) this.#safeIndex = event.index + event.count - 1
+      const current = this.#views[this.#views.length - 1]
+      if (current === undefined) return
+      if (event.safe === true && event.index !== undefined) current.sharedIndex = event.index + event.count - 1
       if (event.channel !== 0 && !isReservedTag(event.channel))
-        this.recent.add(event, this.#viewCount, this.#view?.logged === false)
+        this.recent.add(event, current.number, !this.#view!.logged)
     } else if (event.type === 'view') this.#onPassed(event)
     else if (event.type === 'merged') this.#merge = event.won && this.#merge !== 'lost' ? 'won' : 'lost'
   }
@@ -154,20 +155,19 @@ export class Gaps {
       const range = isLogged ? { after, until: agreed.tokenBase + index } : undefined
       this.#gaps.set(view, { range, absence: { views: this.#lastViews(), until: agreed.tag, merge } })
     }
-    this.#views.push({ number: ++this.#viewCount, tag: agreed.tag, index, followsGap, isFounder: change.isFounder })
+    const number = (this.#views.at(-1)?.number ?? 0) + 1
+    this.#views.push({ number, tag: agreed.tag, index, sharedIndex: index, followsGap, isFounder: change.isFounder })
     if (this.#views.length > VIEWS_MAX) this.#views.shift()
     this.#view = agreed
-    this.#safeIndex = index
     this.#brokenAfter = this.#merge = undefined
   }
 
   readonly #isSelf = ({ incarnation }: Member): boolean => incarnation === this.#context.engine.self.incarnation
 
-  /** A side that has continued alone has ended the shared view in its own way, so only its beginning is certain. */
   #lastViews(): Absence['views'] {
     const first = this.#views.findLastIndex(({ followsGap }) => followsGap)
     const views = this.#views.slice(Math.max(0, first)).slice(-ASKED_VIEWS_MAX).reverse()
-    return views.map(({ tag, index }, age) => [tag, age === 0 ? this.#safeIndex : index])
+    return views.map(({ tag, sharedIndex }) => [tag, sharedIndex])
   }
 
   #ask(inquiry: Inquiry): void {

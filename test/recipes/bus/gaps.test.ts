@@ -245,6 +245,7 @@ test('after a merge, only the readers of what the other side has published throw
   const atWinner = ['left', 'right', 'idle'].map(topic => collect(publisher.subscribe(topic)))
   const atLoser = ['left', 'right', 'idle'].map(topic => read(topic))
   await sim.run(300)
+  await publish('idle', 0)
   sim.partition(['c'])
   await sim.runUntil(() => a.view.members.length === 2 && c.view.members.length === 1)
   await publish('left', 1)
@@ -252,7 +253,7 @@ test('after a merge, only the readers of what the other side has published throw
   await sim.untilWhole()
   await sim.run(1_000)
   await publish('idle', 3)
-  expect({ atWinner, atLoser }).toEqual({ atWinner: [[1], [GAP], [3]], atLoser: [[GAP], [2], [3]] })
+  expect({ atWinner, atLoser }).toEqual({ atWinner: [[1], [GAP], [0, 3]], atLoser: [[GAP], [2], [0, 3]] })
 })
 
 test.for(['servers', 'logs'] as const)('a reader can accept the gap in the form %s', SLOW, async form => {

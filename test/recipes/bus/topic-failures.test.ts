@@ -166,7 +166,8 @@ describe('publish', () => {
   ])('with %o and %o, a message in doubt ends as %s with %i arrivals', async ([options, group, outcome, arrivals]) => {
     const { sim, a, c, heal } = await world(group)
     const received: unknown[] = []
-    a.subscribe('x', data => received.push(data))
+    // c returns by a merge, so a cannot know that it has had all of its messages.
+    a.on('missed', () => {}).subscribe('x', data => received.push(data))
     await sim.until(c.publish('open', 1, RETAIN))
     for (const other of 'ab') sim.cut(other, 'c')
     const published = outcomeOf(c.publish('x', 1, options))
