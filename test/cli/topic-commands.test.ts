@@ -2,8 +2,10 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { mkdtempDisposable } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
 import { createInterface } from 'node:readline'
-import { join } from 'tutti'
+import { type JoinOptions, join } from 'tutti'
 import { TopicBus } from 'tutti/bus'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { loopback } from '../compat/loopback.js'
@@ -11,13 +13,13 @@ import { killAll, MAIN, PipeProcess, runTutti } from './pipe-process.js'
 
 afterEach(killAll)
 
-async function shop() {
+async function shop(own: JoinOptions = {}) {
   const options = loopback()
-  const group = await join('shop', { ...options, name: 'a' })
+  const group = await join('shop', { ...options, ...own, name: 'a' })
   onTestFinished(() => group.leave())
   const where = ['shop', '--interface', '127.0.0.1', '--port', `${options.port}`]
   const tutti = (command: string, args: string[], input = '') => runTutti([command, ...where, ...args], { input })
-  return { bus: new TopicBus(group), where, tutti }
+  return { group, bus: new TopicBus(group), where, tutti }
 }
 
 test('tutti pub sends JSON as a value, and other text as a string', async () => {
@@ -48,6 +50,29 @@ test('tutti sub prints retained values and then messages, and keeps control char
   expect(stdout).toMatch(/^q\.old 1\nq\.\S+ \{"cents":"3"\}\n$/)
   const [line] = (await tutti('sub', ['q.old', '--count', '1', '--json'])).stdout.split('\n')
   expect(JSON.parse(line)).toMatchObject({ topic: 'q.old', data: 1, retained: true })
+})
+
+test.for([
+  { hasLogs: true, lines: ['n 1', 'n 2'], code: 0 },
+  { hasLogs: false, lines: ['n 0', 'n 2'], code: 1 },
+])('tutti sub continues after a stall, with logs: $hasLogs', async ({ hasLogs, lines, code }) => {
+  const dir = await mkdtempDisposable(`${tmpdir()}/tutti-`)
+  onTestFinished(() => dir.remove())
+  const { group, bus, where } = await shop(hasLogs ? { log: { dir: dir.path } } : {})
+  await bus.publish('n', 0, { retain: true })
+  const sub = spawn(process.execPath, [MAIN, 'sub', ...where, 'n', '--count', '3'])
+  onTestFinished(() => void sub.kill('SIGKILL'))
+  const closed = once(sub, 'close')
+  const output = createInterface({ input: sub.stdout })[Symbol.asyncIterator]()
+  expect((await output.next()).value).toBe('n 0')
+  sub.kill('SIGSTOP')
+  await expect.poll(() => group.view.members.length).toBe(1)
+  await bus.publish('n', 1)
+  sub.kill('SIGCONT')
+  const { value: first } = await output.next()
+  await bus.publish('n', 2)
+  expect([first, (await output.next()).value]).toEqual(lines)
+  expect(await closed).toEqual([code, null])
 })
 
 test('tutti sub holds back no line of a slow feed or of a burst, and ends cleanly at a signal', async () => {

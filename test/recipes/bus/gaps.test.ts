@@ -256,6 +256,37 @@ test('after a merge, only the readers of what the other side has published throw
   expect({ atWinner, atLoser }).toEqual({ atWinner: [[1], [GAP], [0, 3]], atLoser: [[GAP], [2], [0, 3]] })
 })
 
+test('two groups that have begun apart merge without ending a subscription to retained values', SLOW, async () => {
+  allowWarnings('TUTTI_STATE_DISCARDED')
+  const sim = new Site(FORMS.servers, 1)
+  sim.partition(['a'])
+  const groups = await Promise.all([...'ab'].map(name => sim.join('apart', { name })))
+  const buses = groups.map(group => new TopicBus(group))
+  const got = buses.map(bus => collect(bus.subscribe('n')))
+  await sim.until(Promise.all(buses.map(bus => bus.publish('other', 0))))
+  sim.heal()
+  await sim.runUntil(() => groups.every(({ view }) => view.members.length === 2))
+  await sim.run(1_000)
+  await sim.until(buses[0].publish('n', 1, RETAIN))
+  await sim.run(100)
+  expect(got).toEqual([[1], [1]])
+})
+
+test('a member can leave while its subscription reads a gap, which then yields nothing later', SLOW, async () => {
+  const { sim, c, bus, publish, stall } = await open('serve')
+  const subscription = bus.subscribe('n', { highWaterMark: 2 })
+  await stall(async () => {
+    for (const n of upTo(10)) await publish('n', n)
+  })
+  await publish('n', 10)
+  await sim.until(c.leave())
+  const got = collect(subscription)
+  await sim.run(100)
+  expect(got.length).toBeGreaterThan(1)
+  expect(got).toEqual(upTo(got.length))
+  expect(await sim.until(subscription.next())).toMatchObject({ done: true })
+})
+
 test.for(['servers', 'logs'] as const)('a reader can accept the gap in the form %s', SLOW, async form => {
   const { c, publish, stall, read } = await open(form)
   const listening = new TopicBus(c).on('missed', () => {})

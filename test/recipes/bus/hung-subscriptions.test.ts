@@ -13,7 +13,8 @@ const FORMS_THAT_EXCLUDE = { default: SLOW_MEMBER, servers: SLOW_MEMBER, logs: {
 async function feed(form: FormName = 'logs', options: object = FORMS_THAT_EXCLUDE[form]) {
   const sim = new Site(FORMS[form], 1)
   const [a, , c] = await sim.open({ ...options, limits: { windowBytesMax: 16_384 } })
-  const [publisher, bus] = [new TopicBus(a), new TopicBus(c)]
+  // This bus accepts gaps. gaps.test.ts has the hung subscriptions of one that does not.
+  const [publisher, bus] = [new TopicBus(a), new TopicBus(c).on('missed', () => {})]
   let next = 0
   /** Resolves with the number of calls that took over a second. */
   const publish = async (count: number) => {
