@@ -150,8 +150,8 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
   },
 
   /**
-   * A subscription that has accepted no gaps skips no plain message, up to the place where it throws. With logs, it gets
-   * its messages once and in order.
+   * A subscription that has accepted no gaps skips no plain message, up to the place where it throws. With logs, it
+   * gets its messages once and in order.
    */
   *'subscription-whole'({ receipts, strict }, { calls, ordered, hasLogs }) {
     const isOwn = ({ id, isUndone }: TopicReceipt): boolean => isOrdered(calls[id]) && !isUndone

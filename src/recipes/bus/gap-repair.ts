@@ -7,7 +7,7 @@
 
 import { inspect } from 'node:util'
 import { type Channel, type Group, type Message, TuttiError } from 'tutti'
-import type { Gap, TokenRange } from '../../services/feed/gaps.js'
+import type { MemberGap, TokenRange } from '../../services/feed/gaps.js'
 import type { Entry } from '../../services/feed/messages.js'
 import { EVERYTHING, type KnownTopic } from '../../services/feed/selector.js'
 import type { Feed } from '../../services/feed/service.js'
@@ -19,7 +19,7 @@ import type { TopicSubscription } from './subscription.js'
 import type { SizedSubscriber } from './types.js'
 
 /** The readers of a `TopicBus`. */
-export interface Readers {
+export interface GapReaders {
   readonly routes: Routes
   readonly subscriptions: ReadonlySet<TopicSubscription>
   /** Whether the application listens for 'missed'. */
@@ -28,7 +28,7 @@ export interface Readers {
 
 /** The `Receiver`, as the repair sees it. */
 export interface RepairHost {
-  readers(): readonly Readers[]
+  readers(): readonly GapReaders[]
   deliver(route: Route, publication: Publication): void
   isFull(): boolean
   isStarting(subscription: TopicSubscription): boolean
@@ -44,7 +44,7 @@ interface Repair {
   readonly subscribers: Set<SizedSubscriber>
   readonly range: TokenRange | undefined
   /** Undefined if there is nobody to ask. */
-  readonly gap: Gap | undefined
+  readonly gap: MemberGap | undefined
   /** Its subscriptions get the retained values in place of the retained messages of the range. */
   readonly isPlainOnly?: true
 }

@@ -15,14 +15,14 @@ import { listenTo } from '../shared-listeners.js'
 import { Attempts } from './attempts.js'
 import { bytesOf, dataOf, type Publication } from './backlog.js'
 import { RetainedConflicts } from './conflicts.js'
-import { GapRepair, type Readers } from './gap-repair.js'
+import { type GapReaders, GapRepair } from './gap-repair.js'
 import { SubscriptionReadAhead } from './read-ahead.js'
 import { RetainedIndex } from './retained-index.js'
 import type { PackedRoute, Route } from './routes.js'
 import { NOTHING_RETAINED, type RetainedStart, type TopicSubscription } from './subscription.js'
 
 /** A `TopicBus`, as its receiver sees it. */
-export interface Audience extends Readers {
+export interface Audience extends GapReaders {
   onMissed(): void
   /** Called when the getters of the mirror may have changed. */
   review(): void

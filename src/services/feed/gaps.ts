@@ -12,7 +12,7 @@ import { GAP_QUESTIONS, hasFeature } from '../../wire/features.js'
 import type { AgreedView } from '../../wire/view-codec.js'
 import { EarlyMessages } from '../early-messages.js'
 import { pack } from '../msgpack/index.js'
-import type { Absence, GapAnswer, GapQuestion } from './messages.js'
+import type { GapAnswer, GapBounds, GapQuestion } from './messages.js'
 import { RecentTopics } from './recent-topics.js'
 
 /** The messages after one token, up to and including another. */
@@ -22,10 +22,10 @@ export interface TokenRange {
 }
 
 /** What this member lacks before one of its views. */
-export interface Gap {
+export interface MemberGap {
   /** Undefined if no log has the messages. */
   readonly range: TokenRange | undefined
-  readonly absence: Absence
+  readonly bounds: GapBounds
 }
 
 /** A view of this member. */
@@ -57,12 +57,12 @@ export class Gaps {
   readonly recent = new RecentTopics()
   readonly #channel: ServiceChannel
   readonly #context: MemberContext
-  readonly #gaps = new WeakMap<View, Gap>()
+  readonly #gaps = new WeakMap<View, MemberGap>()
   readonly #views: PastView[] = []
   readonly #inquiries = new Map<number, Inquiry>()
   readonly #early = new EarlyMessages<GapQuestion>()
   #view: AgreedView | undefined
-  #merge: Absence['merge']
+  #merge: GapBounds['merge']
   /** In a group with logs: the token after which the deliveries have broken off since the last view. */
   #brokenAfter: number | undefined
   #lastId = 0
@@ -72,15 +72,15 @@ export class Gaps {
     this.#context = context
   }
 
-  before(view: View): Gap | undefined {
+  before(view: View): MemberGap | undefined {
     return this.#gaps.get(view)
   }
 
   /** Asks the others which topics of a channel have had plain messages. Resolves to undefined if nobody can tell. */
-  topicsIn({ absence }: Gap, channel: number): Promise<ReadonlySet<string> | undefined> {
+  topicsIn({ bounds }: MemberGap, channel: number): Promise<ReadonlySet<string> | undefined> {
     const id = ++this.#lastId
     const inquiry: Inquiry = {
-      question: ['gap', id, channel, absence],
+      question: ['gap', id, channel, bounds],
       result: Promise.withResolvers(),
       awaited: undefined,
       topics: undefined,
@@ -153,7 +153,7 @@ export class Gaps {
         merge === undefined && last.origin === agreed.origin && (isHeir || last.staleAt === agreed.staleAt)
       const isLogged = after !== undefined && agreed.logged && isOneHistory
       const range = isLogged ? { after, until: agreed.tokenBase + index } : undefined
-      this.#gaps.set(view, { range, absence: { views: this.#lastViews(), until: agreed.tag, merge } })
+      this.#gaps.set(view, { range, bounds: { views: this.#lastViews(), until: agreed.tag, merge } })
     }
     const number = (this.#views.at(-1)?.number ?? 0) + 1
     this.#views.push({ number, tag: agreed.tag, index, sharedIndex: index, followsGap, isFounder: change.isFounder })
@@ -164,7 +164,7 @@ export class Gaps {
 
   readonly #isSelf = ({ incarnation }: Member): boolean => incarnation === this.#context.engine.self.incarnation
 
-  #lastViews(): Absence['views'] {
+  #lastViews(): GapBounds['views'] {
     const first = this.#views.findLastIndex(({ followsGap }) => followsGap)
     const views = this.#views.slice(Math.max(0, first)).slice(-ASKED_VIEWS_MAX).reverse()
     return views.map(({ tag, sharedIndex }) => [tag, sharedIndex])
@@ -189,13 +189,13 @@ export class Gaps {
     if (inquiry.awaited.size === 0 || (topics !== null && inquiry.question[3].merge !== 'won')) inquiry.end()
   }
 
-  #answer(to: string, [, id, channel, absence]: GapQuestion): void {
-    const answer: GapAnswer = ['topics', id, this.#topicsDuring(absence, channel) ?? null]
+  #answer(to: string, [, id, channel, bounds]: GapQuestion): void {
+    const answer: GapAnswer = ['topics', id, this.#topicsDuring(bounds, channel) ?? null]
     this.#tell(to, pack(answer).length > this.#channel.payloadBytesMax ? ['topics', id, null] : answer)
   }
 
   /** Undefined unless this member was on the other side for the whole absence. */
-  #topicsDuring({ views, until, merge }: Absence, channel: number): string[] | undefined {
+  #topicsDuring({ views, until, merge }: GapBounds, channel: number): string[] | undefined {
     const end = this.#views.findLastIndex(({ tag }) => tag === until)
     if (end < 0 || this.#views[end].followsGap !== (merge === 'won')) return undefined
     const indexes = new Map(views)

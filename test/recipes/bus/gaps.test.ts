@@ -3,13 +3,13 @@ import { type PublishOptions, type SubscribeOptions, TopicBus, type TopicMessage
 import { describe, expect, test } from 'vitest'
 import { FORMS, type FormName } from '../../contract/forms.js'
 import { OUTAGE_MS, Site } from '../../contract/site.js'
+import { ByzantineWorld } from '../../setup/byzantine-world.js'
 import { allowWarnings, FAULT_WARNINGS } from '../../warnings/warnings.js'
 
 allowWarnings(...FAULT_WARNINGS, 'TUTTI_SLOW_READER')
 
 const RETAIN = { retain: true }
 const SLOW = { tags: 'slow' } as const
-// biome-ignore lint/suspicious/noThenProperty: it is the name of the option
 const SLOW_MEMBER = { afterMs: 3_000, then: 'exclude' } as const
 const GAP = 'ERR_TUTTI_GAP'
 
@@ -305,4 +305,19 @@ test('a Byzantine member that stalls gets every message', SLOW, async () => {
   for (const n of upTo(20).slice(1)) await publish('n', n)
   await sim.run(2 * OUTAGE_MS)
   expect(got).toEqual(upTo(20))
+})
+
+test('a Byzantine member that skips to a checkpoint throws', SLOW, async () => {
+  const world = new ByzantineWorld({ hasState: true, checkpointBytes: 65_536 })
+  const [, b, , d] = await world.startAll('abcd')
+  const [publisher, got] = [new TopicBus(b.group), collect(new TopicBus(d.group).subscribe('n'))]
+  await world.until(publisher.publish('n', 0))
+  await world.run(300)
+  world.impair({ loss: 1 }, { to: 'd' })
+  await world.until(publisher.publish('n', 1))
+  await world.talk(b, 14)
+  await world.run(300)
+  world.heal()
+  await world.run(3_000)
+  expect(got).toEqual([0, GAP])
 })
