@@ -156,8 +156,8 @@ export const TOPIC_CHECKERS = forEachSubject(subjectsOf, findingOf, {
   *'subscription-whole'({ receipts, strict }, { calls, ordered, hasLogs }) {
     const isOwn = ({ id, isUndone }: TopicReceipt): boolean => isOrdered(calls[id]) && !isUndone
     for (const { pattern, begin, ids, isComplete } of strict) {
-      const before = receipts.slice(0, begin).findLast(isOwn)?.token
-      const first = before === undefined ? receipts.find(isOwn)?.token : before + 1n
+      // A subscription may begin right after a gap, which is then not its own.
+      const first = receipts.slice(begin).find(isOwn)?.token
       if (first === undefined) continue
       const all = ordered.filter(({ token, topic }) => token! >= first && matches(pattern, topic))
       const got = ids.filter(id => all.some(each => each.id === id))
