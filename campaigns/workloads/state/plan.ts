@@ -18,6 +18,8 @@ export interface HostPlan {
 /** The configuration of one run. */
 export interface StatePlan extends StateScope {
   readonly members: readonly HostPlan[]
+  /** The states whose first change waits until a majority of the servers has opened them. */
+  readonly needed: readonly StateName[]
   readonly options: JoinOptions
   readonly checkpointBytes: number | undefined
   /** Size of the filler in each value, so that a snapshot has several parts. */
@@ -40,10 +42,13 @@ export function planOf(random: SeededRandom, options: ClusterOptions): StatePlan
   const hasLogs = logs ?? random.chance(0.3)
   const hasWitness = random.chance(0.3) && hosts > 2
   const isUniform = random.chance(0.3)
+  const needed: StateName[] = servers !== undefined && !hasLogs ? ['list'] : []
   const members = namesOf(hosts).map((name, i): HostPlan => {
     const isWitness = hasWitness && i === hosts - 1
-    const mayOpen = STATES.filter(() => !isWitness && (isUniform || i === 0 || random.chance(0.7)))
-    const opens = mayOpen.filter(() => isUniform || random.chance(0.7))
+    const mayOpen = STATES.filter(
+      state => !isWitness && (isUniform || i === 0 || random.chance(0.7) || needed.includes(state)),
+    )
+    const opens = mayOpen.filter(state => isUniform || random.chance(0.7) || needed.includes(state))
     return { name, isWitness, opens, mayOpen, isCandidate: !isWitness && (isUniform || random.chance(0.6)) }
   })
   const hasQuorumMin = random.chance(0.4) && majority <= (votersMax ?? hosts)
@@ -53,6 +58,7 @@ export function planOf(random: SeededRandom, options: ClusterOptions): StatePlan
     hasAllStakeholders: hasAllStakeholders(options, hasLogs),
     quorumMin: servers ? majorityOf(servers) : hasQuorumMin ? majority : 1,
     members,
+    needed,
     options: {
       expect: random.chance(0.7) ? majority : 1,
       ...(random.chance(0.25) && { limits: SMALL_LIMITS }),

@@ -164,6 +164,7 @@ class StateRun {
    */
   async #settle(): Promise<boolean> {
     const cluster = this.#cluster
+    for (const application of this.#users) for (const state of this.#stage.plan.needed) application.open(state)
     const isLed = (): boolean =>
       cluster.applications.some(({ isLeader }) => isLeader) ||
       !cluster.applications.some(({ host }) => host.isCandidate)

@@ -1,3 +1,4 @@
+import { lock } from 'tutti/lock'
 import { ReplicatedMap } from 'tutti/map'
 import { describe, expect, test } from 'vitest'
 import { World } from '../../setup/world.js'
@@ -202,6 +203,17 @@ describe('with `servers` and no logs, the first change of a state machine', () =
     world.crash('a')
     await world.until(atB.send(2))
     expect(atB.state).toEqual([1, 2])
+  })
+
+  test('is named as the reason of a lock that must not overtake it', async () => {
+    const world = await shop()
+    await world.until(lock(world.groups.a, 'till', () => {}))
+    const sending = (await openList(world, 'a')).send(1)
+    const locking = lock(world.groups.a, 'till', () => {})
+    expect(await world.isPending(locking)).toBe(true)
+    expect(world.waits.a.remedy).toMatch(/state machine list waits until a majority/)
+    await openList(world, 'b')
+    await world.until(Promise.all([sending, locking]))
   })
 
   test('needs both servers beside a witness, or the one that runs', async () => {
