@@ -143,12 +143,17 @@ export class LossAuditor {
     const { replicas } = group.internals
     if (replicas === undefined) return
     this.#renumbered.attach(replicas)
-    const { onMessage } = replicas
+    const { onMessage, onGivenUp } = replicas
     replicas.onMessage = message => {
       const before = new Map(auditedCopies(replicas).map(copy => [copy, copy.version]))
       onMessage.call(replicas, message)
       if (replicas.position.view.logged) this.#onLoggedMessage(process, replicas, before, message)
       else for (const [copy, version] of before) this.#onMessage(process, replicas, copy, version, message)
+    }
+    // The copy that follows has nothing in common with the map that its last user has closed.
+    replicas.onGivenUp = name => {
+      this.#epochsAtMs.delete(replicas.copy(name)!)
+      onGivenUp.call(replicas, name)
     }
     // A listener would take the place of the warning.
     group.replicate = (name, options) => {

@@ -20,6 +20,11 @@ test(`shared state keeps its guarantees in ${SEEDS} seeds`, async () => {
   expect(excused.reduce((sum, name) => sum + figures[name], 0)).toBeLessThan(figures['confirmed writes'] / 3)
 })
 
+test(`servers without logs keep the map in ${SEEDS} seeds`, async () => {
+  const { failed } = await runWorkload(stateWorkload({ servers: 3, logs: false }), 1, SEEDS)
+  expect(failed).toEqual([])
+})
+
 test('equal seeds give equal histories', async () => {
   const [first, second] = [await stateWorkload().run(3), await stateWorkload().run(3)]
   expect(second.hash).toBe(first.hash)

@@ -44,6 +44,8 @@ export interface StateScope {
   readonly quorumMin: number
   /** See `hasAllStakeholders`. */
   readonly hasAllStakeholders?: boolean
+  /** The group has `servers` and no logs, and none of its members runs an older release. */
+  readonly keepsMaps?: boolean
   readonly options?: { readonly expect?: number | undefined }
 }
 

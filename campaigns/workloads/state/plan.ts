@@ -42,7 +42,8 @@ export function planOf(random: SeededRandom, options: ClusterOptions): StatePlan
   const hasLogs = logs ?? random.chance(0.3)
   const hasWitness = random.chance(0.3) && hosts > 2
   const isUniform = random.chance(0.3)
-  const needed: StateName[] = servers !== undefined && !hasLogs ? ['list'] : []
+  const reliesOnServers = servers !== undefined && !hasLogs
+  const needed: StateName[] = reliesOnServers ? ['list'] : []
   const members = namesOf(hosts).map((name, i): HostPlan => {
     const isWitness = hasWitness && i === hosts - 1
     const mayOpen = STATES.filter(
@@ -56,6 +57,7 @@ export function planOf(random: SeededRandom, options: ClusterOptions): StatePlan
     hosts,
     hasLogs,
     hasAllStakeholders: hasAllStakeholders(options, hasLogs),
+    keepsMaps: reliesOnServers && options.release === undefined,
     quorumMin: servers ? majorityOf(servers) : hasQuorumMin ? majority : 1,
     members,
     needed,

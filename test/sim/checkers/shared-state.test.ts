@@ -86,6 +86,7 @@ const BROKEN: [checker: string, title: string, steps: Step[], scope?: Partial<St
   ['no-lost-write', 'an overwritten update', [['a', ...set(1), ...set(2), copy('final', 2)]]],
   ['no-lost-write', 'a loss despite logs', [['a', ...set(1), STOP], ['b', copy('final')]], { hasLogs: true }],
   ['no-lost-write', 'a loss despite a witness', [['w', { type: 'start', role: 'witness' }, view('X')], ['a', ...set(1)], 500, ['a', ...set(2), STOP], ['b', copy('final')]]],
+  ['no-lost-write', 'a loss despite a server that keeps every map', [['s', { type: 'start', role: 'member' }, view('X', 'abs', 2)], ['a', view('X', 'abs', 2), ...set(1)], 500, ['a', ...set(2), STOP], ['b', copy('final')]], { keepsMaps: true }],
   ['no-stale-open', 'an empty map beside a holder', [['a', ...set(1)], ['d', view('X'), copy('opened')]]],
   ['no-stale-open', 'an empty map beside a holder that is still leaving', [LEAVING, ['d', view('X'), ...OPENS_EMPTY]]],
   ['no-stale-open', 'an empty map from a call that began before the holder had left', [LEAVING, ['d', view('X'), call(3, 'open')], ['d', view('X', 'bd', 2), copy('opened')]]],

@@ -2,13 +2,13 @@ import { STATES, type StateCall, type StateHistory, type StateName, type StateRe
 import type { StateException, StateFinding } from './checker.js'
 import { withHoldings } from './holdings.js'
 
-/** A witness does not show its copy. It counts as a holder once the map has been in use in its view for this long. */
-const WITNESS_MS = 200
+/** A keeper does not show its copy. It counts as a holder once the map has been in use in its view for this long. */
+const KEEPER_MS = 200
 
 /**
- * A confirmed write survives while a member that applied it keeps the state open, or the logs have it. A member may
- * lose it in a merge of two groups that both made changes, or by an operator's decision, and then gets its copy in the
- * event `discarded`. With all stakeholders, only the operator's decision is left.
+ * A confirmed write survives while a member that applied it keeps the state open, a keeper runs, or the logs have
+ * it. A member may lose it in a merge of two groups that both made changes, or by an operator's decision, and then gets
+ * its copy in the event `discarded`. With all stakeholders, only the operator's decision is left.
  */
 export function* noLostWrite(history: StateHistory): Generator<StateFinding> {
   for (const state of STATES) {
@@ -19,10 +19,10 @@ export function* noLostWrite(history: StateHistory): Generator<StateFinding> {
       if (write.state !== state || !history.isConfirmed(write.call)) continue
       if (final === undefined || final.writes.includes(write.call)) continue
       const lacks = (why: string) => ({ process: final.process, what: `lacks ${history.nameOf(write.call)}, ${why}` })
-      const witness = witnessOf(history, write)
+      const keeper = keeperOf(history, write)
       if (history.scope.hasLogs) yield lacks('which was confirmed in a group with logs')
-      else if (witness === undefined) yield excused.get(write.call) ?? 'write lost with its last holder'
-      else yield excuseOf(history, write, witness, final.atMs) ?? lacks(`which the witness ${witness} had`)
+      else if (keeper === undefined) yield excused.get(write.call) ?? 'write lost with its last holder'
+      else yield excuseOf(history, write, keeper, final.atMs) ?? lacks(`which ${keeper} had to keep`)
     }
   }
 }
@@ -104,15 +104,28 @@ export function isLossAccepted(history: StateHistory, write: StateCall, atMs: nu
   )
 }
 
-/** A witness that held a write, and ran until the end. */
-function witnessOf(history: StateHistory, { state, outcome }: StateCall): string | undefined {
-  const process = history.all('start').findLast(({ role }) => role === 'witness')?.process
-  if (state !== 'map' || process === undefined || history.stopMs(process) < Infinity) return undefined
+/** A witness, or a server that keeps every map, that held a write and ran until the end. */
+function keeperOf(history: StateHistory, write: StateCall): string | undefined {
+  const { state, outcome } = write
+  if (state !== 'map') return undefined
   const view = history.viewAt(outcome!)
   const isSame = (other?: StateRecord<'view'>) => other?.lineage === view?.lineage && other?.id === view?.id
   const hadTime = (earlier: StateRecord<'apply'>) =>
-    earlier.state === state && earlier.atMs <= outcome!.atMs - WITNESS_MS && isSame(history.viewAt(earlier))
-  return history.all('view', process).some(isSame) && history.all('apply').some(hadTime) ? process : undefined
+    earlier.state === state && earlier.atMs <= outcome!.atMs - KEEPER_MS && isSame(history.viewAt(earlier))
+  if (!history.all('apply').some(hadTime)) return undefined
+  const areServersKeepers = history.scope.keepsMaps === true && !isClosedSince(history, write)
+  const isKeeper = ({ process, role }: StateRecord<'start'>): boolean =>
+    (role === 'witness' || (areServersKeepers && view!.voters.includes(process.split('#')[0]))) &&
+    history.stopMs(process) === Infinity &&
+    history.all('view', process).some(isSame)
+  return history.all('start').findLast(isKeeper)?.process
+}
+
+/** Whether the last process that had the map open has closed it since a write. That ends the map. */
+function isClosedSince(history: StateHistory, write: StateCall): boolean {
+  return withHoldings(history, 'map').some(
+    ([entry, holdings]) => entry.type === 'close' && entry.atMs >= write.atMs && holdings.size === 1,
+  )
 }
 
 /**
