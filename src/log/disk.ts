@@ -1,4 +1,5 @@
 import { messageOf, TuttiError } from '../base/errors.js'
+import { BLOCK_HEADER_BYTES } from './block.js'
 
 /**
  * The directory of one log. `src/node` has the real one, `src/sim` one that loses data in power cuts. A failure rejects
@@ -42,14 +43,35 @@ export interface DiskEntry {
   readonly bytes: number
 }
 
+/** What another program has done to a file. */
+export type FileLoss = 'deleted' | 'truncated or replaced'
+
+/** What the next start must find of a file. Writes and syncs also succeed on a file that it would not find. */
+export interface FileCheck {
+  readonly name: string
+  /** The file of that name has at least this length. */
+  readonly bytes: number
+  /**
+   * The offset of an earlier header, whose first `CHECKED_BYTES` are never all zeros. A write to a truncated file
+   * restores its length, and leaves zeros in place of the lost bytes.
+   */
+  readonly headerAt: number
+}
+
+export const CHECKED_BYTES: number = BLOCK_HEADER_BYTES
+
 export interface DiskFile {
   /**
    * Writes all pieces at offset `at`. They must not change meanwhile.
-   * @param willSync  a call of `sync` follows. The file may do its work now, but only that call tells the outcome
+   * @param check  a call of `sync` with this check follows. The file may do its work now, but only that call tells the
+   *   outcome
    */
-  write(pieces: readonly Uint8Array[], at: number, willSync?: boolean): Promise<void>
-  /** Makes the content survive a power cut. */
-  sync(): Promise<void>
+  write(pieces: readonly Uint8Array[], at: number, check?: FileCheck): Promise<void>
+  /**
+   * Makes the content survive a power cut, and makes the check in the same trip to the disk. An error of the check that
+   * says nothing about the file is no loss.
+   */
+  sync(check?: FileCheck): Promise<FileLoss | undefined>
   /**
    * Call this only when no other call is under way, because the system gives the file's descriptor to the next file.
    */

@@ -1,5 +1,4 @@
-import { BLOCK_HEADER_BYTES } from './block.js'
-import { type Disk, isGone, type StartTimer } from './disk.js'
+import { CHECKED_BYTES, type Disk, type FileLoss, isGone, type StartTimer } from './disk.js'
 
 const POLL_MS = 1_000
 
@@ -20,13 +19,14 @@ export interface WatchedLog {
   files(): readonly WatchedFile[]
   /** The header that was written last. */
   lastHeader(): HeaderPlace
-  onLost(name: string, loss: 'deleted' | 'truncated or replaced'): void
+  onLost(name: string, loss: FileLoss): void
   onLockLost(error: unknown): void
 }
 
 /**
  * Notices that another program has deleted, replaced or truncated a file of the log. Writes to such a file succeed,
- * because they use its descriptor. Each poll reads a few bytes of the current segment and of one other file, by name.
+ * because they use its descriptor. A sync checks only its own segment, and a log may go without one for long. Each poll
+ * reads a few bytes of the current segment and of one other file, by name.
  * It also checks the lock, so that an idle member does not wait for its next write to notice that loss.
  */
 export class FileWatch {
@@ -73,7 +73,7 @@ export class FileWatch {
     const other = files.length > 1 ? [files[isReplaced ? 0 : this.#polls++ % (files.length - 1)]] : []
     for (const { name, bytes } of [files.at(-1)!, ...other]) await this.#check(name, bytes - 1, 1, () => true)
     // A write to a truncated file restores its size, and leaves zeros in place of the lost bytes.
-    await this.#check(header.name, header.at, BLOCK_HEADER_BYTES, bytes => bytes.some(byte => byte !== 0))
+    await this.#check(header.name, header.at, CHECKED_BYTES, bytes => bytes.some(byte => byte !== 0))
     if (!this.#isClosed) this.#pollLater()
   }
 

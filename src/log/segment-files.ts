@@ -1,7 +1,17 @@
 import type { LogEntry } from '../base/ports.js'
 import type { BlockPlace } from './archive/span-index.js'
 import { BLOCK_HEADER_BYTES, type EncodedBlock, encodeBlock } from './block.js'
-import { type Disk, type DiskFile, isFullError, isGone, logError, naming, removeIfPresent } from './disk.js'
+import {
+  type Disk,
+  type DiskFile,
+  type FileCheck,
+  type FileLoss,
+  isFullError,
+  isGone,
+  logError,
+  naming,
+  removeIfPresent,
+} from './disk.js'
 import type { HeaderPlace } from './file-watch.js'
 import type { Segment } from './scan.js'
 import { encodeFileHeader, FILE_HEADER_BYTES, type FileKind, fileName, formerName, hasFormerName } from './segment.js'
@@ -22,7 +32,15 @@ export interface LogIdentity {
 interface OpenFile {
   readonly segment: Segment
   readonly file: DiskFile
+  /** The offset of the last header that was written before the last sync, if there was one. */
+  syncedHeaderAt?: number
 }
+
+const checkOf = ({ segment, syncedHeaderAt = 0 }: OpenFile, bytes = segment.bytes): FileCheck => ({
+  name: segment.name,
+  bytes,
+  headerAt: syncedHeaderAt,
+})
 
 /** The segments of a log, of which the last is being written. */
 export class SegmentFiles {
@@ -30,6 +48,8 @@ export class SegmentFiles {
   readonly segments: Segment[]
   /** For the header of each new file. */
   readonly identity: LogIdentity
+  /** A sync has found that its segment is lost. Called before that sync resolves. */
+  onLossFound: ((name: string, loss: FileLoss) => void) | undefined
   readonly #disk: Disk
   /**
    * The current segment has another version than `identity`. It keeps that version until a record is written, so a log
@@ -139,14 +159,15 @@ export class SegmentFiles {
   /**
    * Writes a block that begins with record `first`. If the disk is full, it rejects with the error of the system, and
    * the caller may try the same block again.
-   * @param willSync  see `DiskFile.write`
+   * @param willSync  a call of `sync` follows
    */
   async write(block: EncodedBlock, first: number, willSync: boolean): Promise<void> {
     if (block !== this.#torn) await this.#chooseSegment(block, first)
     this.#torn = undefined
     const segment = this.segments.at(-1)!
+    const check = willSync ? checkOf(this.#current, segment.bytes + block.bytes) : undefined
     try {
-      await this.#current.file.write(block.pieces, segment.bytes, willSync)
+      await this.#current.file.write(block.pieces, segment.bytes, check)
     } catch (error) {
       this.#torn = block
       throw isFullError(error) ? error : logError(this.#disk, segment.name, error)
@@ -157,17 +178,24 @@ export class SegmentFiles {
 
   /** Syncs everything that is written now. One call at a time. */
   async sync(): Promise<void> {
-    const current = this.#current
+    const [current, headerAt] = [this.#current, this.#lastHeaderAt]
     try {
-      for (const { segment, file } of [...this.#full]) {
-        await naming(this.#disk, segment.name, () => file.sync())
-        await file.close()
+      for (const full of [...this.#full]) {
+        await this.#syncFile(full)
+        await full.file.close()
         this.#full.shift()
       }
-      await naming(this.#disk, current.segment.name, () => current.file.sync())
+      await this.#syncFile(current)
+      current.syncedHeaderAt = headerAt
     } finally {
       this.#onSync?.()
     }
+  }
+
+  async #syncFile(open: OpenFile): Promise<void> {
+    const check = checkOf(open)
+    const loss = await naming(this.#disk, check.name, () => open.file.sync(check))
+    if (loss !== undefined && !open.segment.isLost) this.onLossFound?.(check.name, loss)
   }
 
   /** Runs `act` while no segment is being created or renamed. */

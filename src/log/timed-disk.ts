@@ -47,8 +47,8 @@ export class TimedDisk implements Disk {
   async open(name: string, bytes: number): Promise<DiskFile> {
     const file = await this.time(this.#disk.open(name, bytes))
     return {
-      write: (pieces, at, willSync) => this.time(file.write(pieces, at, willSync)),
-      sync: () => this.time(file.sync()),
+      write: (pieces, at, check) => this.time(file.write(pieces, at, check)),
+      sync: check => this.time(file.sync(check)),
       close: () => this.time(file.close()),
     }
   }

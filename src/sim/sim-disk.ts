@@ -1,7 +1,15 @@
 import { TuttiError } from '../base/errors.js'
 import type { LogPort } from '../base/ports.js'
 import { rejectUnknownOptions } from '../base/unknown-options.js'
-import type { Disk, DiskEntry, DiskFile, StartTimer } from '../log/disk.js'
+import {
+  CHECKED_BYTES,
+  type Disk,
+  type DiskEntry,
+  type DiskFile,
+  type FileCheck,
+  type FileLoss,
+  type StartTimer,
+} from '../log/disk.js'
 import { type LogSettings, openLog } from '../log/disk-log.js'
 import type { SeededRandom } from './random.js'
 import { SimFile } from './sim-file.js'
@@ -223,7 +231,7 @@ class Mount implements Disk {
       file.truncate(bytes)
       return {
         write: (pieces, at) => this.#write({ file, pieces, at }),
-        sync: () => this.#sync(file),
+        sync: check => this.#sync(file, () => check && this.#lossOf(file, check)),
         close: () => this.#call(() => {}),
       }
     })
@@ -259,7 +267,7 @@ class Mount implements Disk {
   }
 
   sync(): Promise<void> {
-    return this.#sync(this.#disk)
+    return this.#sync(this.#disk, () => {})
   }
 
   async release(): Promise<void> {
@@ -290,7 +298,7 @@ class Mount implements Disk {
   }
 
   /** A sync covers only the changes that were made before it began. */
-  #sync(subject: Pick<SimFile, 'changes' | 'sync'>): Promise<void> {
+  #sync<T>(subject: Pick<SimFile, 'changes' | 'sync'>, outcome: () => T): Promise<T> {
     if (this.#disk.stalling === 'sync') return never()
     const { changes } = subject
     const { syncDelayMs } = this.#disk
@@ -298,7 +306,15 @@ class Mount implements Disk {
     return this.#call(() => {
       if (this.#disk.failing === 'sync') throw failure('EIO')
       subject.sync(changes)
+      return outcome()
     }, [syncMs[0] + syncDelayMs, syncMs[1] + syncDelayMs])
+  }
+
+  #lossOf(file: SimFile, { name, bytes, headerAt }: FileCheck): FileLoss | undefined {
+    const named = this.#disk.files.get(name)
+    if (named === undefined) return 'deleted'
+    const isWhole = named.length >= bytes && !file.isBlank(headerAt, CHECKED_BYTES)
+    return isWhole ? undefined : 'truncated or replaced'
   }
 
   #file(name: string): SimFile {

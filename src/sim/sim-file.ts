@@ -33,6 +33,11 @@ export class SimFile {
     return this.#content.slice(at, Math.min(at + length, this.#length))
   }
 
+  /** Whether that range has only zeros, or lies beyond the end. */
+  isBlank(at: number, length: number): boolean {
+    return this.#content.subarray(at, at + length).every(byte => byte === 0)
+  }
+
   write(bytes: Uint8Array, at: number): void {
     this.#change(bytes, at, false)
   }

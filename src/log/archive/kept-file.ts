@@ -134,7 +134,7 @@ async function finish(
   const all = [...pieces, ...block.pieces, length]
   const file = await disk.open(draft.name, draft.bytes)
   await file
-    .write(all, draft.bytes, true)
+    .write(all, draft.bytes)
     .then(() => file.sync())
     .finally(() => file.close())
   await disk.rename(draft.name, keptPath(name))

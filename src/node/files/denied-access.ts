@@ -39,7 +39,7 @@ const remedyFor = (log: string, owner: number, uid: number): string =>
 export const explainingCalls = (calls: FileCalls, dir: string): FileCalls => ({
   call: (name, ...args) => calls.call(name, ...args).catch(error => explainDenial(dir, error)),
   read: (fd, length, at) => calls.read(fd, length, at),
-  sync: fd => calls.sync(fd),
-  write: (fd, pieces, at, maySync) => calls.write(fd, pieces, at, maySync),
+  sync: (fd, check) => calls.sync(fd, check),
+  write: (fd, pieces, at, check) => calls.write(fd, pieces, at, check),
   end: () => calls.end(),
 })

@@ -1,5 +1,6 @@
 import type { Stats, StatsFs } from 'node:fs'
 import fs, { type FileHandle } from 'node:fs/promises'
+import { CHECKED_BYTES, type FileLoss, isGone } from '../../log/disk.js'
 
 /** The part of `fs.Stats` that can pass between threads. */
 type Status = Pick<Stats, 'dev' | 'ino' | 'mode' | 'uid' | 'gid' | 'size' | 'mtimeMs'>
@@ -23,10 +24,13 @@ export interface PlainCalls {
   rmdir(path: string): void
 }
 
+/** A `FileCheck`, in the form that passes fastest between threads. */
+export type PathCheck = readonly [path: string, bytes: number, headerAt: number]
+
 export interface WriteOutcome {
   readonly bytes: number
   /** Present if the file was synced after the write. */
-  readonly sync?: { readonly error: Error | undefined }
+  readonly sync?: { readonly error: Error | undefined; readonly loss: FileLoss | undefined }
 }
 
 /** Makes system calls on files outside the event loop. Like those, `read` and `write` may do only a part. */
@@ -36,10 +40,10 @@ export interface FileCalls {
     ...args: Parameters<PlainCalls[Name]>
   ): Promise<ReturnType<PlainCalls[Name]>>
   read(fd: number, length: number, at: number): Promise<Buffer>
-  /** As fdatasync(2). */
-  sync(fd: number): Promise<void>
-  /** @param maySync  sync the file too, if all pieces were written and that saves a trip */
-  write(fd: number, pieces: readonly Uint8Array[], at: number, maySync: boolean): Promise<WriteOutcome>
+  /** As fdatasync(2), and see `DiskFile.sync`. */
+  sync(fd: number, check?: PathCheck): Promise<FileLoss | undefined>
+  /** @param check  sync and check the file too, if all pieces were written and that saves a trip */
+  write(fd: number, pieces: readonly Uint8Array[], at: number, check?: PathCheck): Promise<WriteOutcome>
   /** No call may follow. */
   end(): Promise<void>
 }
@@ -69,6 +73,15 @@ const HANDLE_CALLS = {
   fstat: (fd: number) => handleOf(fd).stat(),
 }
 
+async function lossOf(fd: number, [path, bytes, headerAt]: PathCheck): Promise<FileLoss | undefined> {
+  try {
+    const [{ size }, header] = await Promise.all([fs.stat(path), POOL_CALLS.read(fd, CHECKED_BYTES, headerAt)])
+    return size >= bytes && header.some(byte => byte !== 0) ? undefined : 'truncated or replaced'
+  } catch (error) {
+    return isGone(error) ? 'deleted' : undefined
+  }
+}
+
 /** Uses Node's thread pool, where calls wait behind the application's jobs. */
 export const POOL_CALLS: FileCalls = {
   call: async (name, ...args) => Reflect.get(name in HANDLE_CALLS ? HANDLE_CALLS : fs, name as string)(...args),
@@ -76,7 +89,8 @@ export const POOL_CALLS: FileCalls = {
     const { buffer, bytesRead } = await handleOf(fd).read(Buffer.allocUnsafeSlow(length), 0, length, at)
     return buffer.subarray(0, bytesRead)
   },
-  sync: async fd => handleOf(fd).datasync(),
+  // The check runs beside the sync. It still finds every loss from before the write.
+  sync: async (fd, check) => (await Promise.all([handleOf(fd).datasync(), check && lossOf(fd, check)]))[1],
   write: async (fd, pieces, at) => ({ bytes: (await handleOf(fd).writev(pieces, at)).bytesWritten }),
   end: async () => {},
 }

@@ -132,7 +132,7 @@ class FileDisk implements Disk {
     // A new file replaces a link, not the file that the link points to.
     if (bytes === 0 && (await this.#isLink(path))) await this.remove(name)
     const fd = await this.#calls.call('open', path, constants.O_RDWR | constants.O_CREAT, this.access.fileMode)
-    const file = new OpenFile(this.#calls, this.#directory, fd)
+    const file = new OpenFile(this.#calls, this.#directory, this.path, fd)
     try {
       if (bytes === 0) await this.access.handOver(path)
       if ((await this.#calls.call('fstat', fd)).size > bytes) await this.#calls.call('ftruncate', fd, bytes)

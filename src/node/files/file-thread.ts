@@ -1,7 +1,7 @@
 import { Worker } from 'node:worker_threads'
 import { NOTHING } from '../../base/async.js'
-import { BACKLOG_BYTES } from '../../log/disk.js'
-import type { FileCalls, PlainCalls, WriteOutcome } from './file-calls.js'
+import { BACKLOG_BYTES, CHECKED_BYTES, type FileLoss } from '../../log/disk.js'
+import type { FileCalls, PathCheck, PlainCalls, WriteOutcome } from './file-calls.js'
 
 /** Holds the largest block of small records. Longer writes take several trips, and others can go between. */
 const SHARED_BYTES = 1_179_648
@@ -22,14 +22,29 @@ function attempt(call, args) {
   }
 }
 
+const header = Buffer.alloc(${CHECKED_BYTES})
+
+function lossOf(fd, [path, bytes, headerAt]) {
+  try {
+    fs.readSync(fd, header.fill(0), 0, header.length, headerAt)
+    if (fs.statSync(path).size < bytes || header.every(byte => byte === 0)) return 'truncated or replaced'
+  } catch ({ code }) {
+    if (code === 'ENOENT' || code === 'ENOTDIR') return 'deleted'
+  }
+}
+
 const calls = {
+  fdatasync(fd, check) {
+    fs.fdatasyncSync(fd)
+    return check && lossOf(fd, check)
+  },
   read(fd, length, at) {
     const bytes = Buffer.allocUnsafeSlow(length)
     return bytes.subarray(0, fs.readSync(fd, bytes, 0, length, at))
   },
-  write(fd, length, at, sync) {
+  write(fd, length, at, check) {
     const bytes = fs.writeSync(fd, shared, 0, length, at)
-    return [bytes, sync && bytes === length ? attempt(fs.fdatasyncSync, [fd]) : undefined]
+    return [bytes, check && bytes === length ? attempt(calls.fdatasync, [fd, check]) : undefined]
   },
   // Freeing a large file takes long, and happens when its last descriptor closes. Nobody has to wait for that.
   unlink(path) {
@@ -52,7 +67,8 @@ parentPort.postMessage([])
 
 /** An error would lose its `code` on the way between threads. */
 type Failure = { readonly message: string }
-type Answer = readonly [result: unknown, failure?: Failure]
+type Answer<Result = unknown> = readonly [result: Result, failure?: Failure]
+type WriteAnswer = readonly [bytes: number, sync?: Answer<FileLoss | undefined>]
 
 const errorOf = ({ message, ...fields }: Failure): Error => Object.assign(new Error(message), fields)
 
@@ -110,16 +126,16 @@ export class FileThread implements FileCalls {
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   }
 
-  async sync(fd: number): Promise<void> {
+  async sync(fd: number, check?: PathCheck): Promise<FileLoss | undefined> {
     this.#syncs++
     try {
-      await ((this.#syncThread && (await this.#syncThread)) ?? this).call('fdatasync', fd)
+      return await ((this.#syncThread && (await this.#syncThread)) ?? this).call('fdatasync', fd, check)
     } finally {
       this.#syncs--
     }
   }
 
-  write(fd: number, pieces: readonly Uint8Array[], at: number, maySync: boolean): Promise<WriteOutcome> {
+  write(fd: number, pieces: readonly Uint8Array[], at: number, check?: PathCheck): Promise<WriteOutcome> {
     return this.#withMemory(async () => {
       let length = 0
       const isWhole = pieces.every(piece => {
@@ -130,8 +146,8 @@ export class FileThread implements FileCalls {
         return part === piece
       })
       if (this.#syncs > 0 && length >= BACKLOG_BYTES && !this.#failure) this.#syncThread ??= FileThread.start()
-      const [bytes, sync] = await this.call<[number, Answer?]>('write', fd, length, at, maySync && isWhole)
-      return { bytes, sync: sync && { error: sync[1] && errorOf(sync[1]) } }
+      const [bytes, sync] = await this.call<WriteAnswer>('write', fd, length, at, isWhole ? check : undefined)
+      return { bytes, sync: sync && { loss: sync[0], error: sync[1] && errorOf(sync[1]) } }
     })
   }
 

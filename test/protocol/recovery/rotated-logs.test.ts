@@ -78,6 +78,20 @@ describe.each(Object.keys(JOBS))('after %s', job => {
     expect(await sizeAt(site, 'c')).toBe(4)
   })
 
+  test.each(['logs', 'serve', 'byzantine'] as const)('writes that follow at once are not lost (%s)', async form => {
+    allowWarnings('TUTTI_LOG_ROTATED')
+    const { site, map, diskOf, rotate } = await stocked(form)
+    const hosts = FORMS[form].apps
+    rotate(hosts, job)
+    for (const key of ['first', 'second', 'third']) await site.until(map.set(key, 1))
+    site.kill(hosts)
+    // A minority may have no new log yet, and would not start beside the copies.
+    for (const disk of [...hosts].map(diskOf))
+      for (const file of disk.files.keys()) if (/\.seg./.test(file)) replaceFile(disk, file, undefined)
+    await site.until(site.boot(hosts))
+    expect(await sizeAt(site, 'c')).toBe(6)
+  })
+
   test('a member that cannot get a new log stops', async () => {
     allowWarnings('TUTTI_EXCLUDED')
     const { site, rotate } = await stocked('default', { log: { dir: 'log' }, expect: 1, quorumMin: 1 })
