@@ -1,24 +1,27 @@
-import { type Group, TuttiError } from 'tutti'
+import { type Group, type Replica, TuttiError } from 'tutti'
 import { abortable, checkSignal, throwIfAborted } from '../base/async.js'
+import { hasCode, optionError } from '../base/errors.js'
 import { refuseForeignGroup } from '../base/foreign-group.js'
+import { asMs, withTimeAdvice } from '../base/input/quantities.js'
+import { show } from '../base/input/text.js'
 import { rejectUnknownOptions } from '../base/unknown-options.js'
-import {
-  CRON_MARK,
-  RUN_ONCE_MACHINE,
-  RUN_ONCE_STATE,
-  type RunWinners,
-  successorTimeOf,
-} from '../services/machines/run-once.js'
+import { RUN_ONCE_STATE, type RunClaim, runOnceMachine } from '../services/machines/run-once.js'
+import { CRON_MARK, type RunTable, type Winner } from '../services/machines/run-once-table.js'
 import { checkFlag, checkKey } from './arguments.js'
 import { type PartitionOptions, untilPrimary, warnOfBothSides } from './primary-side.js'
-import { isConfirmed, oncePerGroup } from './shared-state.js'
+import { isConfirmed, oncePerGroup, report } from './shared-state.js'
 
-const OPTIONS = new Set(['signal', 'primaryOnly'])
+const OPTIONS = new Set(['signal', 'primaryOnly', 'keepMs'])
 const COORDINATOR_OPTIONS = new Set(['primaryOnly'])
+const KEEP_MS = 86_400_000
+/** The time between two searches for old keys, so that one change removes many. */
+const SWEEP_MS = 1_000
 
 export interface RunOnceOptions extends PartitionOptions {
   /** Ends the wait for the group. */
   signal?: AbortSignal | undefined
+  /** For how many milliseconds the group remembers the key at least. Default: a day. */
+  keepMs?: number | undefined
 }
 
 /** The coordinator of distributed tasks in node-cron 4.6, as far as tutti implements it. */
@@ -35,12 +38,13 @@ export interface RunCoordinator {
 
 /** For each group, a function that claims a key, and returns whether its claim was the first one. */
 const claimsOf = oncePerGroup(async group => {
-  const winners = await group.replicate(RUN_ONCE_STATE, RUN_ONCE_MACHINE)
+  const winners = await group.replicate(RUN_ONCE_STATE, runOnceMachine(group.internals.clock))
+  const sweep = sweeperOf(group, winners)
   let calls = 0
-  return async (key: string, { signal, primaryOnly }: RunOnceOptions, isCron: boolean): Promise<boolean> => {
+  return async (key: string, { signal, primaryOnly, keepMs }: RunOnceOptions, isCron: boolean): Promise<boolean> => {
     const id = `${group.self.incarnation} ${++calls}${isCron ? CRON_MARK : ''}`
     const mustWait = () => primaryOnly && !group.view.primary
-    while (mustWait() || (winners.state.get(key) ?? id) === id) {
+    while (mustWait() || (winners.state.idOf(key) ?? id) === id) {
       if (mustWait()) {
         throwIfAborted(signal)
         if (group.signal.aborted)
@@ -53,10 +57,14 @@ const claimsOf = oncePerGroup(async group => {
         await abortable(group.internals.refreshingStates, signal)
         continue
       }
+      sweep()
+      const claim = keepMs
+        ? { key, id, keepMs, timeOfDayMs: Math.ceil(group.internals.clock.timeOfDay()) }
+        : { key, id }
       // This copy may show a claim that the group has lost, so only a confirmed one wins.
-      const isDecided = await isConfirmed(winners.send({ key, id }, { signal }))
+      const isDecided = await isConfirmed(winners.send(claim, { signal })).catch(explainMemory)
       if (isDecided && isCron && !winners.state.has(key) && checkSuperseded(group, winners.state, key)) return false
-      const hasWon = isDecided && winners.state.get(key) === id
+      const hasWon = isDecided && winners.state.idOf(key) === id
       // The run must read what earlier runs have written. The merge that brings that may also bring another winner, so
       // the claim is confirmed again afterwards.
       if (hasWon && group.internals.refreshingStates === undefined && !mustWait()) return true
@@ -65,12 +73,48 @@ const claimsOf = oncePerGroup(async group => {
   }
 })
 
+/** Returns a function that makes the group forget the keys that are old. Only new claims need their room. */
+function sweeperOf(group: Group, winners: Replica<RunTable, RunClaim>): () => void {
+  const { clock } = group.internals
+  let nextMs = Number.NEGATIVE_INFINITY
+  // Conditional: in another copy, younger keys may precede this one.
+  const forget = ({ key, id }: Winner) => isConfirmed(winners.send({ key, id, isOld: true }, { conditional: true }))
+  return () => {
+    if (clock.now() < nextMs) return
+    nextMs = Number.POSITIVE_INFINITY
+    void Promise.all(winners.state.findOld().map(forget))
+      .catch(error => report(group, 'cannot remove the old keys of runOnce', error))
+      .then(() => {
+        nextMs = clock.now() + SWEEP_MS
+      })
+  }
+}
+
+function explainMemory(cause: unknown): never {
+  if (!hasCode(cause, 'ERR_TUTTI_MEMORY')) throw cause
+  const problem =
+    "runOnce cannot remember another key, because a member's memory is nearly full (limits.memoryShareMax)"
+  const remedy =
+    'Pass a lower `keepMs`, so that keys are forgotten sooner, or provide more memory (--max-old-space-size)'
+  throw new TuttiError('ERR_TUTTI_MEMORY', `${problem}. ${remedy}`, { cause })
+}
+
+/** Rounds up to three digits. The table has a queue for each age, and a program may compute a new one for each key. */
+function readKeepMs(option: unknown = KEEP_MS): number {
+  const given = asMs(option)
+  if (!(typeof given === 'number' && given >= 0))
+    throw optionError(withTimeAdvice(`keepMs must be a number of milliseconds, 0 or more, not ${show(option)}`, given))
+  const ms = Math.ceil(Math.min(given, Number.MAX_SAFE_INTEGER))
+  const step = 10 ** Math.max(0, String(ms).length - 3)
+  return Math.ceil(ms / step) * step
+}
+
 /**
  * Returns whether a later run of the job has refused this one.
  * @throws ERR_TUTTI_STATE if that run lies in the future, because the job would be skipped until then
  */
-function checkSuperseded(group: Group, winners: RunWinners, key: string): boolean {
-  const time = successorTimeOf(winners, key)
+function checkSuperseded(group: Group, winners: RunTable, key: string): boolean {
+  const time = winners.successorTimeOf(key)
   if (time === undefined || Date.parse(time) <= group.internals.clock.timeOfDay()) return time !== undefined
   const problem = `the run ${key} is skipped, because its job has already run for ${time}, which is in the future here`
   throw new TuttiError('ERR_TUTTI_STATE', `${problem}. Correct this clock. If another clock was ahead, rename the job`)
@@ -78,9 +122,10 @@ function checkSuperseded(group: Group, winners: RunWinners, key: string): boolea
 
 /**
  * Returns true at one member of the group for each key, and false at all others. If that member crashes, no other one
- * gets true for the key. The members remember the last 10,000 keys.
+ * gets true for the key. The members remember a key for a day, and for as long as it is among the last 10,000.
  *
- * @throws ERR_TUTTI_ABORTED if `signal` aborts before the group has answered; ERR_TUTTI_LEFT if this member has left
+ * @throws ERR_TUTTI_ABORTED if `signal` aborts before the group has answered; ERR_TUTTI_LEFT if this member has left;
+ *   ERR_TUTTI_MEMORY if the group has no room for another key
  */
 export async function runOnce(
   group: Group | Promise<Group>,
@@ -88,13 +133,14 @@ export async function runOnce(
   options: RunOnceOptions = {},
 ): Promise<boolean> {
   rejectUnknownOptions('runOnce', options, OPTIONS)
-  return claimKey(group, key, options, false)
+  const { signal, primaryOnly, keepMs } = options
+  return claimKey(group, key, { signal, primaryOnly, keepMs: readKeepMs(keepMs) }, false)
 }
 
 async function claimKey(
   group: Group | Promise<Group>,
   key: string,
-  { signal, primaryOnly }: RunOnceOptions,
+  { signal, primaryOnly, keepMs }: RunOnceOptions,
   isCron: boolean,
 ): Promise<boolean> {
   checkKey(key, 'the key of runOnce')
@@ -102,7 +148,7 @@ async function claimKey(
   checkFlag('primaryOnly', primaryOnly)
   const claim = await abortable(claimsOf(group), signal)
   warnOfBothSides(await group, 'runOnce', primaryOnly)
-  return abortable(claim(key, { signal, primaryOnly }, isCron), signal)
+  return abortable(claim(key, { signal, primaryOnly, keepMs }, isCron), signal)
 }
 
 /** No other member repeats a run. So `leave` waits for it, and a member that is leaving competes for none. */

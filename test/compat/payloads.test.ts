@@ -20,7 +20,7 @@ const vectors: Record<string, Vector[]> = JSON.parse(readFileSync(FILE, 'utf8'))
 const current: Library = { ...core, ...lock, ...map, ...runOnce }
 
 /** Properties that objects have gained since the release, which ignores them. */
-const LATER_PROPERTIES = /, (fromSnapshot|replacedIndex): \w+/g
+const LATER_PROPERTIES = /, (fromSnapshot|replacedIndex|keepMs|timeOfDayMs): \w+/g
 
 const isPacked = (channel: string): boolean => channel !== 'tutti:requests' && channel !== 'tutti:state'
 const bytesOf = (hex: string) => new Uint8Array(Buffer.from(hex, 'hex'))

@@ -58,10 +58,10 @@ test('a call without a quorum ends with its signal', { tags: 'slow' }, async () 
   await expect(runOnce(a, 'third', controller)).rejects.toMatchObject({ code: 'ERR_TUTTI_ABORTED' })
 })
 
-test('the members remember the last 10,000 keys', { tags: 'slow' }, async () => {
+test('with `keepMs: 0`, the members remember the last 10,000 keys', { tags: 'slow' }, async () => {
   const sim = newWorld()
   const [a, b] = await membersOf(sim, ['a', 'b'])
-  const claims = Array.from({ length: 10_001 }, (_, key) => runOnce(a, `report ${key}`))
+  const claims = Array.from({ length: 10_001 }, (_, key) => runOnce(a, `report ${key}`, { keepMs: 0 }))
   expect((await sim.until(Promise.all(claims))).every(Boolean)).toBe(true)
   expect(await sim.until(runOnce(b, 'report 1'))).toBe(false)
   expect(await sim.until(runOnce(b, 'report 0'))).toBe(true)

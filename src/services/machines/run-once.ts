@@ -1,105 +1,67 @@
-// The table of run-once keys is a Map, in the order of the claims. It has three parts, each with its own bound:
-//
-// - The last keys of `runOnce`.
-// - The last runs of cron jobs. Members claim runs in any order, and each must find its own claim afterwards.
-// - For each job, the last of its runs that has left the second part. It also stands for the job's earlier runs.
-//
-// So no frequent job pushes out a key of `runOnce`, or the last run of a rare job. The parts follow from the Map alone,
-// which is all that a snapshot has.
-
-import { evictOldest } from '../../base/recent.js'
-import { keepsRunsApart } from '../../wire/stored-features.js'
-import type { ReplicaOptions } from './contract.js'
+import { keepsAgedKeys, keepsRunsApart } from '../../wire/stored-features.js'
+import { NeedsHolder, type ReplicaOptions } from './contract.js'
+import { parseWinner, RunDecoder, snapshotRuns } from './run-once-snapshot.js'
+import { CRON_MARK, RunTable, type TableClock } from './run-once-table.js'
 
 export const RUN_ONCE_STATE = 'tutti/run-once'
 
-/** Number of keys in each part of the table. */
-const KEYS_MAX = 10_000
-
-/** Ends the `id` of a claim for the run of a cron job. */
-export const CRON_MARK = ' cron'
-
-/** The key that node-cron gives a run: the name of the job, a colon, and the scheduled time. */
-const RUN_KEY = /^(.*):(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z)$/s
-
-/** `id` distinguishes the calls with one key. */
+/** A view without ages takes only `key` and `id`, as release 0.11 does. */
 export interface RunClaim {
   readonly key: string
   readonly id: string
+  /** See `WinningClaim`. Both are integers, or both are absent. */
+  readonly keepMs?: number
+  readonly timeOfDayMs?: number
+  /** It is no new claim, but reports that this winner is older than its `keepMs`. */
+  readonly isOld?: true
 }
 
-/** By key: the id of the first claim. */
-export type RunWinners = Map<string, string>
-
-const jobOf = (key: unknown): string | undefined => (typeof key === 'string' ? RUN_KEY.exec(key)?.[1] : undefined)
-
-/** The keys of a table, by part. */
-class Parts {
-  readonly #winners: RunWinners
-  readonly #keys = new Set<string>()
-  readonly #runs = new Set<string>()
-  /** By job. */
-  readonly #olderRuns = new Map<string, string>()
-
-  constructor(winners: RunWinners) {
-    this.#winners = winners
-    for (const [key, id] of winners) this.add(key, id)
-  }
-
-  /** The key of a later run of the same job, if that stands for this one. */
-  successorOf(key: string): string | undefined {
-    const job = jobOf(key)
-    const kept = job === undefined ? undefined : this.#olderRuns.get(job)
-    return kept !== undefined && key < kept ? kept : undefined
-  }
-
-  /** The table has gained that entry. */
-  add(key: string, id: string): void {
-    const part = id.endsWith(CRON_MARK) ? this.#runs : this.#keys
-    if (part.add(key).size <= KEYS_MAX) return
-    const [oldest] = part
-    part.delete(oldest)
-    const job = part === this.#runs ? jobOf(oldest) : undefined
-    if (job === undefined) return void this.#winners.delete(oldest)
-    const kept = this.#olderRuns.get(job)
-    if (kept !== undefined && oldest < kept) return void this.#winners.delete(oldest)
-    if (kept !== undefined) this.#forget(job)
-    if (this.#olderRuns.set(job, oldest).size > KEYS_MAX) this.#forget(this.#olderRuns.keys().next().value!)
-  }
-
-  #forget(job: string): void {
-    this.#winners.delete(this.#olderRuns.get(job)!)
-    this.#olderRuns.delete(job)
-  }
-}
-
-/** A table has parts only in views that keep the runs apart. In other views, all its keys share one bound. */
-const PARTS = new WeakMap<RunWinners, Parts>()
-
-export const RUN_ONCE_MACHINE: ReplicaOptions<RunWinners, RunClaim> = {
-  initial: () => new Map(),
-  beforeChange(winners, view) {
-    if (!keepsRunsApart(view)) PARTS.delete(winners)
-    else if (!PARTS.has(winners)) PARTS.set(winners, new Parts(winners))
-  },
+/** The clock only times the keys at this member. No result of `apply` depends on it. */
+export const runOnceMachine = (clock: TableClock): ReplicaOptions<RunTable, RunClaim> => ({
+  initial: () => new RunTable(clock),
+  beforeChange: (table, view) => table.setRules(keepsRunsApart(view), keepsAgedKeys(view)),
   apply,
+  snapshot: snapshotRuns,
+  decoder: () => new RunDecoder(new RunTable(clock)),
+  ignoresTokens: true,
+  sizeOf: ({ memory }) => memory,
+  inReplay: timeOfDayAt => ({
+    apply(table, claim, { from }) {
+      // The claimer's clock alone may have jumped ahead since.
+      const nowMs = Math.min(timeOfDayAt(), timeOfDayAt(from.name))
+      take(table, claim, table.isReplayed ? Math.max(0, nowMs - (claim.timeOfDayMs ?? nowMs)) : 0)
+    },
+    decoder: () => new RunDecoder(new RunTable(clock), timeOfDayAt),
+  }),
+  besideHolder: { apply: needsHolder, decoder: needsHolder },
+})
+
+/** Tells the state's machine from others. It cannot time keys. */
+export const RUN_ONCE_MACHINE: ReplicaOptions<RunTable, RunClaim> = runOnceMachine({ now: () => 0 })
+
+/** A holder knows the ages without the time of day. */
+function needsHolder(): never {
+  throw new NeedsHolder()
 }
 
-function apply(winners: RunWinners, { key, id }: RunClaim): undefined {
-  if (winners.has(key)) return
-  const parts = PARTS.get(winners)
-  if (parts === undefined) return void evictOldest(winners.set(key, id), KEYS_MAX)
-  if (id.endsWith(CRON_MARK) && parts.successorOf(key) !== undefined) return
-  winners.set(key, id)
-  parts.add(key, id)
+function apply(table: RunTable, claim: RunClaim): undefined {
+  table.isReplayed = false
+  take(table, claim, 0)
 }
 
-/** For a claim that has left no entry: the scheduled time of the later run that has refused it, if there is one. */
-export function successorTimeOf(winners: RunWinners, key: string): string | undefined {
-  const successor = PARTS.get(winners)?.successorOf(key)
-  return successor && RUN_KEY.exec(successor)![2]
+function take(table: RunTable, { key, id, keepMs = 0, timeOfDayMs = 0, isOld }: RunClaim, ageMs: number): void {
+  if (isOld && table.keepsAges) return table.forgetUpTo(key, id)
+  if (table.has(key) || (id.endsWith(CRON_MARK) && table.successorTimeOf(key) !== undefined)) return
+  // After a merge, a member of release 0.11 sends the text of a snapshot as the id.
+  table.claim(key, keepMs > 0 && table.keepsAges ? { id, keepMs, timeOfDayMs } : parseWinner(id), ageMs)
 }
+
+export const growsRuns = (table: RunTable | undefined, { key, id, isOld }: RunClaim): boolean =>
+  table !== undefined && !isOld && !id.endsWith(CRON_MARK) && !table.has(key) && table.isGrowing()
 
 /** A job that ran in either of two lineages must not run again after their merge. */
-export const missingClaims = (discarded: RunWinners, current: RunWinners): RunClaim[] =>
-  [...discarded].filter(([key]) => !current.has(key)).map(([key, id]) => ({ key, id }))
+export const missingClaims = (discarded: RunTable, current: RunTable): RunClaim[] =>
+  discarded
+    .capture()
+    .filter(({ key }) => !current.has(key))
+    .map(({ key, id, keepMs, timeOfDayMs }) => ({ key, id, ...(keepMs > 0 && { keepMs, timeOfDayMs }) }))
