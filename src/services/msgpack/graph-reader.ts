@@ -89,7 +89,10 @@ export class GraphDecoder {
   #prototypeOf(name: string): object {
     const prototype = this.#classes.get(name)
     if (prototype !== undefined) return prototype
-    throw new Error(`the snapshot has an instance of the class ${name}. Add that class to the option \`classes\``)
+    throw new Error(
+      `the snapshot has an instance of the class ${name}. Add that class to the option \`classes\`. If it has ` +
+        `#private members, or the object has no class, list a stand-in under the key ${JSON.stringify(name)}`,
+    )
   }
 
   #beginDeferred(reader: ValueReader): void {

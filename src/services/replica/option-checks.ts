@@ -50,7 +50,7 @@ function checkClasses(classes: unknown, refusal: (need: string) => TuttiError): 
     if (hasPrivateMembers(type.prototype))
       throw refusal(
         `a class without #private members in \`classes.${key}\`, because a snapshot cannot restore them. ` +
-          'Make them public, or pass `snapshot` and `restore`',
+          'Make them public, list a stand-in with the methods that restored instances need, or pass `snapshot` and `restore`',
       )
   }
 }

@@ -94,13 +94,54 @@ describe('with `servers` and no logs, a map that only one member has opened', ()
     expect(await world.states()).toEqual([])
   })
 
-  test('loses its entries when they expire', async () => {
+  test.each([
+    ['deleted', {}],
+    ['expired', { ttl: 1_000 }],
+    ['ephemeral', { ephemeral: true }],
+  ])('ends when nobody has it open, and its last entry was %s', async (how, lifetime) => {
     const world = await shop()
-    await world.until((await world.open('x')).set('pears', 7, { ttl: 500 }))
+    const map = await world.open('x')
+    await world.until(map.set('pears', 7, lifetime))
+    if (how === 'deleted') await world.until(map.delete('pears'))
+    expect(await world.states()).toEqual(['map stock: abcx'])
     await world.leave('x')
     await world.run(1_000)
-    const [{ bytes }] = await world.until(world.groups.a.states())
-    expect(bytes).toBeUndefined()
+    expect([await world.states(), (await world.open('a')).size, world.losses]).toEqual([[], 0, []])
+  })
+
+  test('stays empty while a client that has it open is cut off', async () => {
+    const world = await shop()
+    const [atX, atA] = [await world.fill('x'), await world.fill('a')]
+    await world.add('y', { voter: false })
+    const atY = await world.open('y')
+    atA.close()
+    world.partition(['x'])
+    await world.run(3_000)
+    await world.until(atY.delete('pears'))
+    atY.close()
+    expect(await world.states()).toEqual(['map stock: abc'])
+    world.heal()
+    await world.run(4_000)
+    expect([atX.size, world.losses]).toEqual([0, []])
+  })
+
+  test('keeps an entry that a client writes while a server reports the map as empty', async () => {
+    const world = await shop()
+    await world.add('y', { voter: false })
+    const map = await world.fill('x')
+    await world.until(map.delete('pears'))
+    const { channel } = world.groups[world.groups.a.view.members[0].name].internals.replicas
+    const { afterOwn } = channel
+    const held = []
+    channel.afterOwn = send => held.push(send)
+    map.close()
+    await world.run(100)
+    ;(await world.fill('y')).close()
+    await world.run(100)
+    channel.afterOwn = afterOwn
+    expect(held).toHaveLength(1)
+    held[0]()
+    expect([await world.states(), (await world.open('b')).get('pears')]).toEqual([['map stock: abc'], 7])
   })
 })
 

@@ -1,6 +1,14 @@
 import { evictOldest } from '../../../base/recent.js'
 import type { View } from '../../../base/types.js'
-import type { DirectoryReport, Holder, KnownState, ReplicaStatus, SavedDirectory, Tombstone } from '../messages.js'
+import type {
+  DirectoryReport,
+  Holder,
+  KnownState,
+  Notice,
+  ReplicaStatus,
+  SavedDirectory,
+  Tombstone,
+} from '../messages.js'
 import { branch, commonCount, isSameVersion, UNCHANGED, type Version } from '../version.js'
 import { Directory, type DirectoryEntry } from './directory.js'
 import { isMap } from './kept-maps.js'
@@ -107,7 +115,27 @@ export class ElectedDirectory extends Directory<ElectedEntry> {
     this.review(entry)
   }
 
-  release(incarnation: string, name: string): void {
+  override take(from: string, notice: Notice): void {
+    if (notice[0] === 'release') this.#release(from, notice[2])
+    else if (notice[0] === 'empty') this.#endEmpty(from, notice[2], notice[3])
+    else super.take(from, notice)
+  }
+
+  /** Whether that is a kept map which no member uses, not even an absent one. */
+  isAbandoned(name: string): boolean {
+    const entry = this.byName.get(name)
+    if (entry === undefined || !this.#keepsMaps || !isMap(name)) return false
+    return !isUsed(entry) && entry.absent.every(({ isUnused }) => isUnused)
+  }
+
+  #endEmpty(incarnation: string, name: string, count: number): void {
+    const entry = this.byName.get(name)
+    if (entry?.version.count !== count || !this.holds(name, incarnation) || !this.isAbandoned(name)) return
+    this.#giveUp(entry)
+    this.review(entry)
+  }
+
+  #release(incarnation: string, name: string): void {
     const entry = this.byName.get(name)
     const status = entry?.statuses.get(incarnation)
     if (entry === undefined || status === undefined || !this.#keepsMaps || !isMap(name)) return

@@ -35,7 +35,7 @@ import { ABSENCE_MS, type Absences } from './absences.js'
 import type { DirectoryRound } from './directory-round.js'
 import { ElectedDirectory, type ElectedEntry } from './elected-directory.js'
 import type { HolderProbes } from './holder-probes.js'
-import { keepsMaps, reliesOnServers } from './kept-maps.js'
+import { isEmptyMap, keepsMaps, reliesOnServers } from './kept-maps.js'
 import type { StateSource } from './state-source.js'
 
 export class ElectedSource implements StateSource {
@@ -99,6 +99,12 @@ export class ElectedSource implements StateSource {
 
   onNotice(): void {
     this.#deleteGivenUp()
+  }
+
+  onUnused(copy: Copy): void {
+    const { directory, self } = this.round
+    if (!directory!.isAbandoned(copy.name) || !isEmptyMap(copy)) return
+    if (directory!.holdersOf(copy.name)[0].incarnation === self) this.round.announceEmpty(copy)
   }
 
   #deleteGivenUp(): void {

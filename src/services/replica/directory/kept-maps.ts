@@ -9,14 +9,20 @@
 //
 // An application therefore gets an unused copy only once the directory knows of that use. A witness counts as a user,
 // because it keeps maps until they are dropped.
+//
+// A map that no member uses also ends when it has no entries, because each one adds to every view change. Its most
+// senior holder then sends the notice `empty`, which counts only if the map has had no change since.
 
 import { isClientIn } from '../../../wire/clients.js'
 import { hasFeature, KEPT_MAPS } from '../../../wire/features.js'
 import { Topology } from '../../../wire/topology.js'
 import type { AgreedView } from '../../../wire/view-codec.js'
-import { MAP_PREFIX } from '../../machines/map.js'
+import { MAP_PREFIX, type MapEntries } from '../../machines/map.js'
+import type { Copy } from '../copy.js'
 
 export const isMap = (name: string): boolean => name.startsWith(MAP_PREFIX)
+
+export const isEmptyMap = ({ name, state }: Copy): boolean => isMap(name) && (state as MapEntries).size === 0
 
 /** Whether the copies in the servers' memory are all that protects a committed write. */
 export const reliesOnServers = ({ servers, logged }: AgreedView): boolean => servers !== undefined && !logged

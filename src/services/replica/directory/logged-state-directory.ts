@@ -48,8 +48,6 @@ export class LoggedStateDirectory extends Directory {
 
   forget(): void {}
 
-  release(): void {}
-
   acceptLoss(): void {}
 
   protected newEntry(blank: DirectoryEntry): DirectoryEntry {

@@ -26,6 +26,8 @@ export interface StateSource {
   onNotice(): void
   /** The directory is new, a notice has changed its entry for that state, or a wait for absent holders is over. */
   onEntry(name: string): void
+  /** The directory knows that this member keeps a current copy which its application does not use. */
+  onUnused(copy: Copy): void
   /** Takes the next step for a copy that is neither current nor loading. The round has its directory. */
   seek(copy: Copy): void
   /** Why `seek` finds no state. The round has its directory. */
