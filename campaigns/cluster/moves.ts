@@ -217,11 +217,17 @@ export class Moves implements Record<Move, () => Promise<void>> {
     await cluster.locks.holding(cluster.process(holder)!)
   }
 
-  /** Starts the new servers before it stops the old ones: one at a time, unless the group has room for all. */
+  /**
+   * Starts the new servers, and stops the old ones when the new ones pass the readiness check. It replaces one at a time,
+   * unless the group has room for all.
+   */
   async #replace(old: readonly string[], added: readonly string[]): Promise<void> {
     const surge = limitsVoters(this.#cluster.options) ? 1 : old.length
     for (let i = 0; i < old.length; i += surge) {
-      await this.#add(added.slice(i, i + surge))
+      const hosts = added.slice(i, i + surge)
+      await this.#add(hosts)
+      const hasQuorum = (host: string): boolean => this.#cluster.process(host)?.group?.hasQuorum === true
+      await this.#until(`${hosts.join(' ')} have no quorum`, () => hosts.every(hasQuorum))
       await this.#retire(old.slice(i, i + surge))
     }
   }

@@ -146,6 +146,14 @@ describe('cacheable', () => {
     expect(await b.getMany(['x', 'y', 'z'])).toEqual([undefined, 2, undefined])
   })
 
+  test('is cleared alone after disconnect', async () => {
+    const [a, b] = await twoCaches()
+    await settle(a.set('x', 1))
+    await b.disconnect()
+    await settle(b.clear())
+    expect([await a.get('x'), await b.get('x')]).toEqual([1, undefined])
+  })
+
   test('reports a store that fails, and applies the later changes', async () => {
     const groups = await membersOf(sim, ['a', 'b'])
     const errors = errorsOf(groups[1])

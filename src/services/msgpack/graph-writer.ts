@@ -32,8 +32,8 @@ export interface PackedGraph {
 
 export interface GraphOptions {
   readonly classes?: ClassList
-  /** If set, no class is named, because these readers do not know such names. */
-  readonly plainFor?: string | undefined
+  /** Stores the instances of unlisted classes as plain data, for readers that know no names of classes. */
+  readonly namesOnlyListed?: boolean
   /** Looks for accessors and hidden properties in every object. */
   readonly isThorough?: boolean
 }
@@ -73,7 +73,7 @@ class GraphWriter {
   #partsBytes = 0
   readonly #isThorough: boolean
   readonly #classNames: ClassNames
-  readonly #plainFor: string | undefined
+  readonly #namesOnlyListed: boolean
   readonly #numbers = new IdentityTable<number>()
   readonly #stack: Frame[] = []
   readonly #deferred: [container: object, kind: Container, path: ValuePath][] = []
@@ -85,9 +85,9 @@ class GraphWriter {
   #beyondTree: string | undefined
   #loss: string | undefined
 
-  constructor({ classes = NO_CLASSES, plainFor, isThorough = false }: GraphOptions) {
+  constructor({ classes = NO_CLASSES, namesOnlyListed = false, isThorough = false }: GraphOptions) {
     this.#classNames = new ClassNames(classes)
-    this.#plainFor = plainFor
+    this.#namesOnlyListed = namesOnlyListed
     this.#isThorough = isThorough
   }
 
@@ -167,7 +167,7 @@ class GraphWriter {
     const isFirst = !this.#classNames.has(instance)
     const { isListed, name } = this.#classNames.of(instance)
     if (isFirst) this.#inspectClass(instance, kind, isListed)
-    if (name === undefined || this.#plainFor !== undefined) return
+    if (name === undefined || (this.#namesOnlyListed && !isListed)) return
     this.#beyondTree ??= this.#describe(instanceOf(instance))
     this.#writer.className(name)
   }
@@ -177,8 +177,6 @@ class GraphWriter {
     const what = instanceOf(instance)
     if (!isListed)
       this.#loss ??= this.#describe(`${what}, which the option \`classes\` lacks. List it, or use plain data`)
-    if (this.#plainFor !== undefined)
-      this.#loss ??= this.#describe(`${what}, which a snapshot for ${this.#plainFor} cannot keep`)
     if (kind !== 'array' || (instance as unknown[]).length <= INSPECTED_LENGTH_MAX)
       this.#noteLoss(lostProperty(instance, kind))
   }

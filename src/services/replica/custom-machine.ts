@@ -20,14 +20,16 @@ const RESULTS_MAX = 100_000
 
 type Options = StateMachine<unknown, unknown, unknown>
 
-/** Returns `GraphOptions.plainFor` for a snapshot that is taken now. */
-type PlainFor = () => string | undefined
-
 /** The machine for the options of `group.replicate`. */
-export const machineOf = (name: string, options: Options, reporter: Reporter, plainFor?: PlainFor): Machine =>
+export const machineOf = (
+  name: string,
+  options: Options,
+  reporter: Reporter,
+  hasOldReaders?: () => boolean,
+): Machine =>
   APPROXIMATE in options || options.apply === builtInMachine(name)?.apply
     ? options
-    : new CustomMachine(name, options, reporter, plainFor)
+    : new CustomMachine(name, options, reporter, hasOldReaders)
 
 /** A state machine of the application. It provides `reply`, and reports the mistakes that would corrupt the state. */
 export class CustomMachine implements Machine {
@@ -42,7 +44,8 @@ export class CustomMachine implements Machine {
   hasReplied = false
   readonly #options: Options
   readonly #reporter: Reporter
-  readonly #plainFor: PlainFor | undefined
+  /** Whether the group has a member that knows no names of classes. */
+  readonly #hasOldReaders: () => boolean
   readonly #scope = new AsyncScope()
   readonly #writer = new Writer()
   readonly #warned = new Set<string>()
@@ -50,12 +53,12 @@ export class CustomMachine implements Machine {
   readonly #replyProperty = { value: (result: unknown): undefined => this.#reply(result) }
   #isApplying = false
 
-  constructor(name: string, options: Options, reporter: Reporter, plainFor?: PlainFor) {
+  constructor(name: string, options: Options, reporter: Reporter, hasOldReaders: () => boolean = () => false) {
     this.name = name
     this.expendable = options.expendable
     this.resultsMax = options.resultsMax ?? RESULTS_MAX
     this.classList = new Map(Object.entries(options.classes ?? {}).map(([key, { prototype }]) => [key, prototype]))
-    this.#plainFor = plainFor
+    this.#hasOldReaders = hasOldReaders
     this.#options = options
     this.#reporter = reporter
   }
@@ -91,7 +94,7 @@ export class CustomMachine implements Machine {
 
   /** How the default snapshot treats instances at present. */
   get graphOptions(): GraphOptions {
-    return { classes: this.classList, plainFor: this.#plainFor?.() }
+    return { classes: this.classList, namesOnlyListed: this.#hasOldReaders() }
   }
 
   /** Whether `pack` has met something that a snapshot cannot keep. */

@@ -67,8 +67,13 @@ export class CacheChanges {
     return this.#publish('reset', { tags }, () => this.invalidate(tags))
   }
 
-  clear(): Promise<void> {
-    return this.#publish('reset', null, () => this.clear())
+  /** A cache that is cleared after its `disconnect` is only being shut down. */
+  async clear(): Promise<void> {
+    if (this.#subscriptions.length > 0) await this.#reset()
+  }
+
+  #reset(): Promise<void> {
+    return this.#publish('reset', null, () => this.#reset())
   }
 
   #listen<Kind extends keyof Messages>(kind: Kind, take: (message: Messages[Kind], bytes: number) => void): () => void {
