@@ -95,7 +95,7 @@ function explainMemory(cause: unknown): never {
   const problem =
     "runOnce cannot remember another key, because a member's memory is nearly full (limits.memoryShareMax)"
   const remedy =
-    'Pass a lower `keepMs`, so that keys are forgotten sooner, or provide more memory (--max-old-space-size)'
+    'Pass at most half the `keepMs`, so that new keys are forgotten sooner, or provide more memory (--max-old-space-size)'
   throw new TuttiError('ERR_TUTTI_MEMORY', `${problem}. ${remedy}`, { cause })
 }
 

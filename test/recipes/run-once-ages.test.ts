@@ -90,6 +90,7 @@ test('at the memory quota, the table takes no key that would enlarge it, until k
     message: expect.stringContaining('`keepMs`'),
   })
   expect(await wins('a', 'invoice 0')).toBe(false)
+  expect(await site.until(runOnce(site.groups.a, 'brief', { keepMs: 1_000 }))).toBe(true)
   const coordinator = runCoordinator(site.groups.a)
   expect(await site.until(coordinator.shouldRun('backup', 30_000))).toBe(true)
   await site.run(30_000)

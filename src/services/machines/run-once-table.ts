@@ -95,10 +95,14 @@ export class RunTable {
     return [...this.#winners.values()]
   }
 
-  /** Whether another key of `runOnce` would push a young one out of the last keys, which must then be kept too. */
-  isGrowing(): boolean {
+  /**
+   * Whether another key of `runOnce` would push a young one out of the last keys, which must then be kept too. A key
+   * that lasts at most half as long does not count, so that a lower `keepMs` helps at once. That costs `KEYS_MAX` keys.
+   */
+  isGrowing(keepMs: number): boolean {
     const keys = this.#parts?.keys
-    return keys?.size === KEYS_MAX && dueMsOf(keys.first!) > this.clock.now()
+    if (keys?.size !== KEYS_MAX) return false
+    return dueMsOf(keys.first!) > this.clock.now() && 2 * keepMs > keys.first!.keepMs
   }
 
   /** For a key that has no entry: the scheduled time of a later run of the same job, if that stands for this one. */

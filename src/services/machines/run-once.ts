@@ -56,8 +56,8 @@ function take(table: RunTable, { key, id, keepMs = 0, timeOfDayMs = 0, isOld }: 
   table.claim(key, keepMs > 0 && table.keepsAges ? { id, keepMs, timeOfDayMs } : parseWinner(id), ageMs)
 }
 
-export const growsRuns = (table: RunTable | undefined, { key, id, isOld }: RunClaim): boolean =>
-  table !== undefined && !isOld && !id.endsWith(CRON_MARK) && !table.has(key) && table.isGrowing()
+export const growsRuns = (table: RunTable | undefined, { key, id, isOld, keepMs = 0 }: RunClaim): boolean =>
+  table !== undefined && !isOld && !id.endsWith(CRON_MARK) && !table.has(key) && table.isGrowing(keepMs)
 
 /** A job that ran in either of two lineages must not run again after their merge. */
 export const missingClaims = (discarded: RunTable, current: RunTable): RunClaim[] =>
