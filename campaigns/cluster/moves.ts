@@ -218,8 +218,8 @@ export class Moves implements Record<Move, () => Promise<void>> {
   }
 
   /**
-   * Starts the new servers, and stops the old ones when the new ones pass the readiness check. It replaces one at a time,
-   * unless the group has room for all.
+   * Starts the new servers, and stops the old ones when the new ones pass the readiness check. It replaces one at a
+   * time, unless the group has room for all.
    */
   async #replace(old: readonly string[], added: readonly string[]): Promise<void> {
     const surge = limitsVoters(this.#cluster.options) ? 1 : old.length
