@@ -427,8 +427,9 @@ export class TopicBus<
   }
 
   #listen(topic: string, subscriber: SizedSubscriber, onGap?: (error: TuttiError) => void): () => void {
-    this.#receiver?.onSubscriber()
-    return this.#routes.addSubscriber(topic, bound(subscriber), onGap)
+    const reader = bound(subscriber)
+    this.#receiver?.onSubscriber(reader)
+    return this.#routes.addSubscriber(topic, reader, onGap)
   }
 
   #subscribe(pattern: string, options: Partial<CallbackOptions>): Subscription {

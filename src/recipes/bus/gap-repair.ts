@@ -7,6 +7,7 @@
 
 import { inspect } from 'node:util'
 import { type Channel, type Group, type Message, TuttiError } from 'tutti'
+import type { GapEvidence, ReaderStart } from '../../services/feed/gap-evidence.js'
 import type { MemberGap, TokenRange } from '../../services/feed/gaps.js'
 import type { Entry } from '../../services/feed/messages.js'
 import { EVERYTHING, type KnownTopic } from '../../services/feed/selector.js'
@@ -65,6 +66,9 @@ export class GapRepair {
   readonly #filled = new WeakSet<TopicSubscription>()
   /** The token up to which the first retained values of a subscription may reach. */
   readonly #startTokens = new WeakMap<TopicSubscription, number>()
+  readonly #starts = new WeakMap<TopicSubscription | SizedSubscriber, ReaderStart>()
+  /** For the subscribers that are older than the channel. */
+  readonly #opening: ReaderStart | undefined
   #wake: (() => void) | undefined
 
   constructor(channel: Channel, host: RepairHost) {
@@ -72,6 +76,7 @@ export class GapRepair {
     this.#host = host
     this.#feed = channel.messaging.crashTolerant?.feed
     this.#stopWatching = this.#feed?.gaps.recent.watch(channel.channelId.tag)
+    this.#opening = this.#feed?.gaps.readerStart(channel.events.hasUnreadMessages)
   }
 
   /** The channel must stay unread meanwhile. */
@@ -107,6 +112,11 @@ export class GapRepair {
 
   onMessage(message: Message): void {
     if (this.#deferred.size > 0) this.#readToken = Number(message.token ?? this.#readToken)
+  }
+
+  onReader(reader: TopicSubscription | SizedSubscriber): void {
+    if (this.#feed === undefined || this.#starts.has(reader)) return
+    this.#starts.set(reader, this.#feed.gaps.readerStart(this.#channel.events.hasUnreadMessages))
   }
 
   onStarted(subscription: TopicSubscription): void {
@@ -159,8 +169,8 @@ export class GapRepair {
       } catch (error) {
         cause = error
       }
-      const topics = await (repair.gap && this.#feed!.gaps.topicsIn(repair.gap, this.#channel.channelId.tag))
-      this.#conclude(repair, topics, cause)
+      const evidence = await (repair.gap && this.#feed!.gaps.inquire(repair.gap, this.#channel.channelId.tag))
+      this.#conclude(repair, evidence, cause)
     }
     this.#host.regulate()
   }
@@ -244,18 +254,19 @@ export class GapRepair {
     return promise
   }
 
-  /** @param topics  of the plain messages in the gap, if they are known */
-  #conclude(repair: Repair, topics: ReadonlySet<string> | undefined, cause: unknown): void {
+  #conclude(repair: Repair, evidence: GapEvidence | undefined, cause: unknown): void {
+    const mayHaveMissed = (reader: TopicSubscription | SizedSubscriber, matches: (topic: string) => boolean): boolean =>
+      evidence?.mayHaveMissed(matches, this.#starts.get(reader) ?? this.#opening!) ?? true
     const { isClosed } = this.#channel.group.internals.lifecycle
     for (const subscription of [...repair.subscriptions]) {
       const matcher = matcherOf(subscription.pattern)
       if (isClosed) subscription.end()
-      else if (topics?.values().some(topic => matcher.test(topic)) ?? true) this.#break(subscription, cause)
+      else if (mayHaveMissed(subscription, topic => matcher.test(topic))) this.#break(subscription, cause)
       else this.#host.restart([subscription])
     }
     for (const { routes } of this.#host.readers())
       for (const [subscriber, { topic, onGap, remove }] of [...routes.strict]) {
-        if (!repair.subscribers.has(subscriber) || topics?.has(topic) === false) continue
+        if (!repair.subscribers.has(subscriber) || !mayHaveMissed(subscriber, each => each === topic)) continue
         if (isClosed) remove()
         else this.#channel.outlet.safely(() => onGap(gapError(`the subscription ${inspect(topic)}`, cause)))
       }

@@ -20,6 +20,7 @@ import { SubscriptionReadAhead } from './read-ahead.js'
 import { RetainedIndex } from './retained-index.js'
 import type { PackedRoute, Route } from './routes.js'
 import { NOTHING_RETAINED, type RetainedStart, type TopicSubscription } from './subscription.js'
+import type { SizedSubscriber } from './types.js'
 
 /** A `TopicBus`, as its receiver sees it. */
 export interface Audience extends GapReaders {
@@ -120,12 +121,13 @@ export class Receiver {
 
   join(audience: Audience): void {
     this.#audiences = [...this.#audiences, audience]
-    if (audience.routes.hasSubscribers) this.onSubscriber()
+    if (audience.routes.hasSubscribers) this.channel.outlet.onReader()
     for (const subscription of audience.subscriptions) this.start(subscription)
   }
 
   /** The bus has a new subscriber, or a new subscription without `from`. */
-  onSubscriber(): void {
+  onSubscriber(reader: TopicSubscription | SizedSubscriber): void {
+    this.#repair.onReader(reader)
     this.channel.outlet.onReader()
   }
 
@@ -144,7 +146,7 @@ export class Receiver {
   /** Gives the subscription the values that were retained before the current position in the channel. */
   start(subscription: TopicSubscription, since = this.#readCount): void {
     if (this.#hasLeft && this.#resume === undefined) return subscription.end()
-    this.onSubscriber()
+    this.onSubscriber(subscription)
     // The application has yet to learn of the gap, so this subscription seems to have begun before it.
     if (this.#isMissedDue) subscription.awaitRetained()
     if (this.#unsearched.size === 0) queueMicrotask(() => this.#review())

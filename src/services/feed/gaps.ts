@@ -9,10 +9,11 @@ import type { ServiceChannel } from '../../runtime/service-channel.js'
 import { CONTROL } from '../../runtime/traffic.js'
 import { isReservedTag } from '../../wire/channel-tags.js'
 import { GAP_QUESTIONS, hasFeature } from '../../wire/features.js'
-import type { AgreedView } from '../../wire/view-codec.js'
+import type { AgreedView, Peer } from '../../wire/view-codec.js'
 import { EarlyMessages } from '../early-messages.js'
 import { pack } from '../msgpack/index.js'
-import type { GapAnswer, GapBounds, GapQuestion } from './messages.js'
+import { GapEvidence, type ReaderStart } from './gap-evidence.js'
+import type { GapAnswer, GapBounds, GapQuestion, Testimony, TopicTrace } from './messages.js'
 import { RecentTopics } from './recent-topics.js'
 
 /** The messages after one token, up to and including another. */
@@ -26,14 +27,18 @@ export interface MemberGap {
   /** Undefined if no log has the messages. */
   readonly range: TokenRange | undefined
   readonly bounds: GapBounds
+  /** The number of that view. */
+  readonly view: number
+  /** Its members that may know the messages. */
+  readonly informants: readonly Peer[]
 }
 
 /** A view of this member. */
 interface PastView {
   readonly number: number
   readonly tag: number
-  /** Of the last message before it. */
-  readonly index: number
+  readonly lineage: string
+  readonly atMs: number
   /** Up to here, all members of the view have the same messages. Each side of a partition ends it in its own way. */
   sharedIndex: number
   readonly followsGap: boolean
@@ -41,17 +46,21 @@ interface PastView {
 }
 
 interface Inquiry {
+  readonly gap: MemberGap
   readonly question: GapQuestion
-  readonly result: PromiseWithResolvers<ReadonlySet<string> | undefined>
-  /** The incarnations that have yet to answer. Undefined until they are asked. */
-  awaited: Set<string> | undefined
-  topics: Set<string> | undefined
+  readonly evidence: GapEvidence
+  /** The incarnations that have yet to answer, with their names. Undefined until they are asked. */
+  awaited: Map<string, string> | undefined
+  /** The informants that have not answered, by name. One may have become a new incarnation since the gap. */
+  readonly unheard: Map<string, Peer>
   readonly end: () => void
 }
 
 const VIEWS_MAX = 256
 const ASKED_VIEWS_MAX = 32
 const ASKED_MEMBERS_MAX = 16
+
+const isClient = ({ role }: Peer): boolean => role === 'non-voter'
 
 export class Gaps {
   readonly recent = new RecentTopics()
@@ -65,6 +74,8 @@ export class Gaps {
   #merge: GapBounds['merge']
   /** In a group with logs: the token after which the deliveries have broken off since the last view. */
   #brokenAfter: number | undefined
+  /** Since the last view, a lineage may have confirmed messages without this member. */
+  #isStale = false
   #lastId = 0
 
   constructor(channel: ServiceChannel, context: MemberContext) {
@@ -76,24 +87,38 @@ export class Gaps {
     return this.#gaps.get(view)
   }
 
-  /** Asks the others which topics of a channel have had plain messages. Resolves to undefined if nobody can tell. */
-  topicsIn({ bounds }: MemberGap, channel: number): Promise<ReadonlySet<string> | undefined> {
+  /** @param isBehind  the reader may yet get messages that this member has delivered already */
+  readerStart(isBehind: boolean): ReaderStart {
+    const { clock, latestView } = this.#context
+    const isApart = (latestView?.members.length ?? 0) <= 1
+    const sharedFrom = isBehind ? 0 : (this.#views.at(-1)?.number ?? 0) + Number(isApart)
+    return { atMs: clock.now(), timeOfDayMs: clock.timeOfDay(), sharedFrom }
+  }
+
+  /** Asks the others which topics of a channel have had plain messages. */
+  inquire(gap: MemberGap, channel: number): Promise<GapEvidence> {
+    const { bounds, view, informants } = gap
     const id = ++this.#lastId
+    const { promise, resolve } = Promise.withResolvers<GapEvidence>()
     const inquiry: Inquiry = {
+      gap,
       question: ['gap', id, channel, bounds],
-      result: Promise.withResolvers(),
+      evidence: new GapEvidence(this.#context.clock, bounds.merge, view),
       awaited: undefined,
-      topics: undefined,
+      unheard: new Map(informants.map(peer => [peer.name, peer])),
       end: () => {
         this.#inquiries.delete(id)
         this.#context.driver.cancel(inquiry.end)
-        inquiry.result.resolve(inquiry.topics)
+        // Clients form no group. If their group had servers left, those come with a merge of their own.
+        const isHeard = informants.length > 0 && inquiry.unheard.values().every(isClient)
+        if (bounds.merge === 'won' && !isHeard) inquiry.evidence.onSideUnheard()
+        resolve(inquiry.evidence)
       },
     }
     this.#inquiries.set(id, inquiry)
     if (this.#context.lifecycle.isClosed) inquiry.end()
     else this.#ask(inquiry)
-    return inquiry.result.promise
+    return promise
   }
 
   onBroken(lastToken: number): void {
@@ -107,7 +132,7 @@ export class Gaps {
       if (current === undefined) return
       if (event.safe === true && event.index !== undefined) current.sharedIndex = event.index + event.count - 1
       if (event.channel !== 0 && !isReservedTag(event.channel))
-        this.recent.add(event, current.number, !this.#view!.logged)
+        this.recent.add(event, current.number, this.#context.clock.now(), !this.#view!.logged)
     } else if (event.type === 'view') this.#onPassed(event)
     else if (event.type === 'merged') this.#merge = event.won && this.#merge !== 'lost' ? 'won' : 'lost'
   }
@@ -116,23 +141,29 @@ export class Gaps {
     for (const [from, question] of this.#early.takeAll()) if (this.#context.member(from)) this.#answer(from, question)
     for (const inquiry of this.#inquiries.values())
       if (inquiry.awaited === undefined) this.#ask(inquiry)
-      else for (const from of inquiry.awaited) if (!this.#context.member(from)) this.#onReply(inquiry, from, null)
+      else for (const from of inquiry.awaited.keys()) if (!this.#context.member(from)) this.#stopAwaiting(inquiry, from)
   }
 
   onQuestion(from: string, question: GapQuestion): void {
     const isEarly = !this.#context.member(from) || this.#views.every(({ tag }) => tag !== question[3].until)
-    // A member that has joined after the gap never gets that view, and answers at its next one or not at all.
+    // A process that has restarted since the gap never gets that view, and does not answer.
     if (isEarly) this.#early.add(from, question)
     else this.#answer(from, question)
   }
 
-  onAnswer(from: string, [, id, topics]: GapAnswer): void {
+  onAnswer(from: string, [, id, testimony]: GapAnswer): void {
     const inquiry = this.#inquiries.get(id)
-    if (inquiry !== undefined) this.#onReply(inquiry, from, topics)
+    const name = inquiry?.awaited?.get(from)
+    if (inquiry === undefined || name === undefined) return
+    const shared = this.#views.findLast(({ tag }) => tag === testimony.view)
+    inquiry.evidence.add(testimony, topic => shared && this.recent.tallyOf(inquiry.question[2], topic, shared.number))
+    inquiry.unheard.delete(name)
+    this.#stopAwaiting(inquiry, from)
   }
 
   /** The open questions are asked again in the next stint. */
-  abandon(): void {
+  abandon(isStale: boolean): void {
+    this.#isStale ||= isStale
     for (const inquiry of this.#inquiries.values()) {
       inquiry.awaited = undefined
       this.#context.driver.cancel(inquiry.end)
@@ -148,64 +179,76 @@ export class Gaps {
     // A member that continues the group by itself defines what the group has. If another side lives, a merge follows.
     const isHeir = merge === undefined && last?.members.some(this.#isSelf) === true
     const followsGap = (change.stayed.length === 0 && !isHeir) || after !== undefined
+    const number = (this.#views.at(-1)?.number ?? 0) + 1
     if (last !== undefined && (followsGap || merge !== undefined)) {
       const isOneHistory =
         merge === undefined && last.origin === agreed.origin && (isHeir || last.staleAt === agreed.staleAt)
       const isLogged = after !== undefined && agreed.logged && isOneHistory
       const range = isLogged ? { after, until: agreed.tokenBase + index } : undefined
-      this.#gaps.set(view, { range, bounds: { views: this.#lastViews(), until: agreed.tag, merge } })
+      const views = this.#views.slice(-ASKED_VIEWS_MAX).map(({ tag, sharedIndex }) => [tag, sharedIndex] as const)
+      const isWhole = !this.#isStale && last.lineage !== agreed.lineage
+      const bounds = { views: views.reverse(), until: agreed.tag, merge, isWhole }
+      this.#gaps.set(view, { range, bounds, view: number, informants: this.#informants(agreed, change.stayed) })
     }
-    const number = (this.#views.at(-1)?.number ?? 0) + 1
-    this.#views.push({ number, tag: agreed.tag, index, sharedIndex: index, followsGap, isFounder: change.isFounder })
+    const [{ tag, lineage }, { isFounder }, atMs] = [agreed, change, this.#context.clock.now()]
+    this.#views.push({ number, tag, lineage, atMs, sharedIndex: index, followsGap, isFounder })
     if (this.#views.length > VIEWS_MAX) this.#views.shift()
     this.#view = agreed
     this.#brokenAfter = this.#merge = undefined
+    this.#isStale = false
   }
 
-  readonly #isSelf = ({ incarnation }: Member): boolean => incarnation === this.#context.engine.self.incarnation
+  readonly #isSelf = ({ incarnation }: Pick<Member, 'incarnation'>): boolean =>
+    incarnation === this.#context.engine.self.incarnation
 
-  #lastViews(): GapBounds['views'] {
-    const first = this.#views.findLastIndex(({ followsGap }) => followsGap)
-    const views = this.#views.slice(Math.max(0, first)).slice(-ASKED_VIEWS_MAX).reverse()
-    return views.map(({ tag, sharedIndex }) => [tag, sharedIndex])
+  /** The winner of a merge asks those that have come with it. */
+  #informants({ members }: AgreedView, stayed: readonly Member[]): Peer[] {
+    const own = new Set(this.#merge === 'won' ? stayed.map(({ incarnation }) => incarnation) : [])
+    const others = members.filter(peer => !this.#isSelf(peer) && !own.has(peer.incarnation))
+    return others.sort((a, b) => Number(isClient(a)) - Number(isClient(b))).slice(0, ASKED_MEMBERS_MAX)
   }
 
   #ask(inquiry: Inquiry): void {
     const { latestView: view, driver } = this.#context
     if (view === null) return
-    const others = view.members.filter(member => !this.#isSelf(member)).map(({ incarnation }) => incarnation)
-    if (others.length === 0 || !hasFeature(view, GAP_QUESTIONS)) return inquiry.end()
-    // The members that have come with a merge are the last ones.
-    const hasWon = inquiry.question[3].merge === 'won'
-    inquiry.awaited = new Set(hasWon ? others.slice(-ASKED_MEMBERS_MAX) : others.slice(0, ASKED_MEMBERS_MAX))
+    const present = view.members.filter(({ name }) => inquiry.unheard.has(name))
+    if (present.length === 0 || !hasFeature(view, GAP_QUESTIONS)) return inquiry.end()
+    inquiry.awaited = new Map(present.map(({ incarnation, name }) => [incarnation, name]))
     driver.after(2 * view.failureTimeoutMs, inquiry.end)
-    for (const to of inquiry.awaited) this.#tell(to, inquiry.question)
+    for (const to of inquiry.awaited.keys()) this.#tell(to, inquiry.question)
   }
 
-  #onReply(inquiry: Inquiry, from: string, topics: readonly string[] | null): void {
-    if (!inquiry.awaited?.delete(from)) return
-    if (topics !== null) inquiry.topics = new Set([...(inquiry.topics ?? []), ...topics])
-    // Several groups can give way at once, and each knows only its own messages.
-    if (inquiry.awaited.size === 0 || (topics !== null && inquiry.question[3].merge !== 'won')) inquiry.end()
+  #stopAwaiting({ gap: { bounds }, evidence, awaited, end }: Inquiry, from: string): void {
+    awaited!.delete(from)
+    // Where lineages have met, each member may have had messages that the others know nothing of.
+    const isOneLineage = bounds.merge === undefined && !bounds.isWhole
+    if (awaited!.size === 0 || (isOneLineage && evidence.hasWholeAccount)) end()
   }
 
   #answer(to: string, [, id, channel, bounds]: GapQuestion): void {
-    const answer: GapAnswer = ['topics', id, this.#topicsDuring(bounds, channel) ?? null]
-    this.#tell(to, pack(answer).length > this.#channel.payloadBytesMax ? ['topics', id, null] : answer)
+    const testimony = this.#testify(bounds, channel)
+    const answer: GapAnswer = ['topics', id, testimony]
+    if (pack(answer).length <= this.#channel.payloadBytesMax) return this.#tell(to, answer)
+    const ageMs = Math.min(...testimony.traces.map(trace => trace[1]))
+    this.#tell(to, ['topics', id, { ...testimony, traces: [[null, ageMs, null]] }])
   }
 
-  /** Undefined unless this member was on the other side for the whole absence. */
-  #topicsDuring({ views, until, merge }: GapBounds, channel: number): string[] | undefined {
+  /** Tells all since the last shared view, or else all that this member remembers. */
+  #testify({ views, until, merge, isWhole }: GapBounds, channel: number): Testimony {
     const end = this.#views.findLastIndex(({ tag }) => tag === until)
-    if (end < 0 || this.#views[end].followsGap !== (merge === 'won')) return undefined
+    if (end < 0) return { side: '', view: null, traces: [[null, 0, null]] }
+    const nowMs = this.#context.clock.now()
     const indexes = new Map(views)
-    for (const { number, tag, index, followsGap, isFounder } of this.#views.slice(0, end).reverse()) {
-      const after = indexes.get(tag) ?? (isFounder && merge !== undefined ? index : undefined)
-      if (after !== undefined)
-        return this.recent.between(channel, { view: number, index: after }, this.#views[end].number)
-      if (followsGap) break
-    }
-    return undefined
+    const shared = this.#views.slice(0, end).findLastIndex(({ tag }) => indexes.has(tag))
+    const first = this.#views[Math.max(0, shared)]
+    const after = shared < 0 ? { view: 0, index: 0 } : { view: first.number, index: indexes.get(first.tag)! }
+    const traces: TopicTrace[] = this.recent.between(channel, after, this.#views[end].number, nowMs)
+    // A member that comes to the winner of a merge has had no messages since its last view, and neither has its side.
+    const known = this.#views.slice(shared + 1, merge === 'won' ? end : end + 1)
+    const isFromFounding = first.isFounder && (merge !== undefined || isWhole)
+    const blindUntil = known.findLast(each => (each === first ? !isFromFounding : each.followsGap))
+    if (blindUntil !== undefined) traces.push([null, Math.floor(nowMs - blindUntil.atMs), null])
+    return { side: this.#views[end - 1]?.lineage ?? '', view: shared < 0 ? null : first.tag, traces }
   }
 
   #tell(to: string, message: GapQuestion | GapAnswer): void {

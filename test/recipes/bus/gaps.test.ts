@@ -202,6 +202,138 @@ describe.each(['default', 'servers'] as const)('in the form %s', form => {
   })
 })
 
+describe.each([1, 3])('with %i servers without logs', servers => {
+  const names = [...'abc'.slice(0, servers)]
+
+  /** The clients x and y have had a message, and go on running. */
+  async function serve() {
+    allowWarnings('TUTTI_POSSIBLE_LOSS')
+    const sim = new Site(FORMS.servers, 1)
+    const start = async () => {
+      const groups = await Promise.all(names.map(name => sim.join('shop', { name, servers })))
+      const buses = groups.map(group => new TopicBus(group))
+      return { groups, bus: buses[0], got: buses.map(bus => collect(bus.subscribe('n'))) }
+    }
+    const first = await start()
+    const clients = await Promise.all([...'xy'].map(name => sim.join('shop', { name, voter: false })))
+    const atClients = clients.map(client => collect(new TopicBus(client).subscribe('n')))
+    await sim.run(300)
+    await sim.until(first.bus.publish('n', 0))
+    await sim.run(300)
+    const leave = () => sim.until(Promise.all(first.groups.map(group => group.leave())))
+    /** Starts the servers again, and publishes once the clients are back. */
+    const restart = async () => {
+      const { groups, bus, got } = await start()
+      sim.heal()
+      await sim.runUntil(() => groups[0].view.members.length === servers + 2, 30_000)
+      await sim.run(1_000)
+      await sim.until(bus.publish('n', 2))
+      await sim.run(300)
+      return { atServers: got, atClients }
+    }
+    return { sim, first, leave, restart }
+  }
+  const atServers = names.map(() => [2])
+
+  test.for(['left', 'been killed'])('nobody throws after they have %s and started again', SLOW, async how => {
+    const { sim, leave, restart } = await serve()
+    if (how === 'left') await leave()
+    else for (const name of names) sim.crash(name)
+    await sim.run(100)
+    const whole = [0, 2]
+    expect(await restart()).toEqual({ atServers, atClients: [whole, whole] })
+  })
+
+  test('only the client that was cut off before the restart throws', SLOW, async () => {
+    const { sim, first, leave, restart } = await serve()
+    sim.partition(['x'])
+    await sim.runUntil(() => first.groups[0].view.members.length === servers + 1)
+    await sim.until(first.bus.publish('n', 1))
+    await leave()
+    expect(await restart()).toEqual({
+      atServers,
+      atClients: [
+        [0, GAP],
+        [0, 1, 2],
+      ],
+    })
+  })
+})
+
+test('a subscription does not throw for a message that is older than itself', SLOW, async () => {
+  const { sim, a, c, publish, read } = await open('servers')
+  const older = read('n')
+  sim.pause('c', OUTAGE_MS)
+  await sim.runUntil(() => a.view.members.length === 2)
+  await publish('n', 1)
+  const younger = Promise.withResolvers<unknown[]>()
+  c.once('rejoining', () => younger.resolve(read('n')))
+  await sim.run(OUTAGE_MS)
+  await sim.untilWhole()
+  await publish('n', 2)
+  expect([older, await younger.promise]).toEqual([[GAP], [2]])
+})
+
+describe.each([
+  { order: 'fifo', safe: false },
+  { order: 'total', safe: false },
+] as const)('an unsafe message in $order order', how => {
+  test('is no reason to throw for a member that has it', SLOW, async () => {
+    const { sim, publisher, publish, stall, read } = await open('servers')
+    const [quiet, busy] = [read('quiet'), read('busy')]
+    for (const topic of ['quiet', 'busy']) await publish(topic, 1, how)
+    sim.partition(['c'])
+    await sim.until(publisher.publish('busy', 2, how))
+    await stall(async () => {})
+    expect({ quiet, busy }).toEqual({ quiet: [1], busy: [1, GAP] })
+  })
+
+  test('is no reason to throw either if nobody has noted its topic', SLOW, async () => {
+    const { sim, publisher, stall, read } = await open('servers')
+    const got = read('n')
+    await sim.until(Promise.all([...upTo(1_100), 'n'].map(topic => publisher.publish(`${topic}`, 1, how))))
+    await stall(() => sim.until(publisher.publish('other', 2)))
+    expect(got).toEqual([1])
+  })
+
+  test('of the member itself does not hide one that it lacks', SLOW, async () => {
+    const { sim, publisher, bus, stall, read } = await open('servers')
+    const got = read('n')
+    await sim.run(300)
+    sim.partition(['c'])
+    await sim.until(Promise.all([publisher.publish('n', 1, how), bus.publish('n', 2, how)]))
+    await stall(async () => {})
+    expect(got.at(-1)).toBe(GAP)
+  })
+})
+
+test(
+  'after three sides have merged in turn, only the readers of what another side has published throw',
+  SLOW,
+  async () => {
+    allowWarnings('TUTTI_STATE_DISCARDED')
+    const { sim, a, b, c, publish } = await open('servers', { servers: undefined, partition: 'continue' })
+    const buses = [a, b, c].map(group => new TopicBus(group))
+    const got = buses.map(bus => [...'abc', 'idle'].map(topic => collect(bus.subscribe(topic))))
+    await sim.run(300)
+    await publish('idle', 0)
+    sim.partition(['a'], ['b'], ['c'])
+    await sim.runUntil(() => [a, b, c].every(({ view }) => view.members.length === 1))
+    await sim.until(Promise.all(buses.map((bus, i) => bus.publish('abc'[i], 1))))
+    sim.heal()
+    sim.partition(['a'])
+    await sim.runUntil(() => b.view.members.length === 2)
+    await sim.run(1_000)
+    await sim.untilWhole()
+    await sim.run(1_000)
+    expect(got).toEqual([
+      [[1], [GAP], [GAP], [0]],
+      [[GAP], [1], [GAP], [0]],
+      [[GAP], [GAP], [1], [0]],
+    ])
+  },
+)
+
 test('a callback continues after the group has emitted the error', SLOW, async () => {
   const { c, bus, publish, stall } = await open('servers')
   const [called, simple, errors]: unknown[][] = [[], [], []]
