@@ -120,6 +120,7 @@ export class TopicBus<
     internals: () => this.#receiver!.channel.group.internals,
     queue: () => this.#receiver!.channel.events,
     onProgress: (subscription, hasRoom) => this.#receiver!.onProgress(subscription, hasRoom),
+    onRoom: subscription => this.#receiver?.onRoom(subscription),
     onResumed: (subscription, hasSkippedPlain) => this.#receiver!.onResumed(subscription, hasSkippedPlain),
     onClosed: subscription => {
       this.#subscriptions.delete(subscription)

@@ -31,11 +31,13 @@ async function trio(own: JoinOptions = {}, servers = 3) {
   return { sim, start, a, b, c, texts, excludeC }
 }
 
-test('a client with a subscription hears of `from`', async () => {
+test('a client with a subscription hears that it catches up', async () => {
   const { c, excludeC } = await trio({ voter: false, log: undefined }, 2)
   new TopicBus(c).subscribe('gold')
   await excludeC()
-  expect(await warningsOf('TUTTI_EXCLUDED')).toEqual([expect.stringContaining('the option `from` misses nothing')])
+  expect(await warningsOf('TUTTI_EXCLUDED')).toEqual([
+    expect.stringMatching(/Subscriptions to topics catch up from the logs, .+ missed other messages/),
+  ])
 })
 
 describe('a member with a log', () => {
@@ -68,7 +70,8 @@ describe('a member with a log', () => {
     expect(await warningsOf('TUTTI_EXCLUDED')).toEqual([
       expect.stringContaining(
         "It catches up on the group's messages from the log. " +
-          'Channels and topics are not replayed, so it may have missed messages on news and quotes. Check',
+          'Subscriptions to topics catch up from the logs, unless they accept gaps. ' +
+          'Other readers may have missed messages on news and quotes. Check',
       ),
     ])
   })

@@ -214,21 +214,21 @@ export class Diagnostics implements Reporter, MemberPart {
     }
   }
 
-  onExcluded(incarnation: string, reason: ExclusionReason, resumption: Resumption, suggestsFrom: boolean): void {
+  onExcluded(incarnation: string, reason: ExclusionReason, resumption: Resumption, hasCatchUp: boolean): void {
     excludedChannel.publish({ group: this.#group, incarnation, reason })
     this.#onQuorum(false)
-    this.#onRejoining(incarnation, reason, resumption, suggestsFrom)
+    this.#onRejoining(incarnation, reason, resumption, hasCatchUp)
   }
 
   /** This member has fallen out of the group. If that can cost messages and nobody listens, the process warns. */
-  #onRejoining(incarnation: string, reason: ExclusionReason, resumption: Resumption, suggestsFrom = false): void {
+  #onRejoining(incarnation: string, reason: ExclusionReason, resumption: Resumption, hasCatchUp = false): void {
     const { logger } = this.#options
-    logger?.warn({ incarnation, reason }, exclusionText(reason, resumption, suggestsFrom))
+    logger?.warn({ incarnation, reason }, exclusionText(reason, resumption, hasCatchUp))
     const isHeard = logger !== undefined || this.#group.listenerCount('rejoining') > 0 || excludedChannel.hasSubscribers
     // A slow reader reaches the 'excluded' event late, or never.
-    if (!isHeard && reason === 'slow') this.warn('TUTTI_SLOW_READER', exclusionText(reason, resumption, suggestsFrom))
+    if (!isHeard && reason === 'slow') this.warn('TUTTI_SLOW_READER', exclusionText(reason, resumption, hasCatchUp))
     else if (!isHeard && this.#hasJoined && this.#group.listenerCount('excluded') === 0) {
-      const text = exclusionWarning(reason, resumption, suggestsFrom)
+      const text = exclusionWarning(reason, resumption, hasCatchUp)
       if (text !== undefined) this.warn('TUTTI_EXCLUDED', text)
     }
     this.#emit('rejoining', incarnation, reason)

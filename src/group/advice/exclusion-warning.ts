@@ -36,6 +36,8 @@ const CAUSES: Readonly<Record<ExclusionReason, readonly [cause: string, remedy: 
   ],
 }
 
+const CATCH_UP = 'Subscriptions to topics catch up from the logs, unless they accept gaps'
+
 /** How a member catches up: from the log, from the checkpoint of a Byzantine group, or not at all. */
 export type Resumption = Unreplayed | 'checkpoint' | undefined
 
@@ -43,29 +45,32 @@ export type Resumption = Unreplayed | 'checkpoint' | undefined
 export function exclusionWarning(
   reason: ExclusionReason,
   resumption: Resumption,
-  suggestsFrom: boolean,
+  hasCatchUp: boolean,
 ): string | undefined {
   if (typeof resumption === 'object' && resumption.channels.length === 0 && !resumption.hasUnconfirmed) return undefined
-  return `${exclusionText(reason, resumption, suggestsFrom)}. To handle exclusions yourself, listen for 'excluded' and 'lost'`
+  return `${exclusionText(reason, resumption, hasCatchUp)}. To handle exclusions yourself, listen for 'excluded' and 'lost'`
 }
 
 /**
  * Why the member was excluded, what that has cost it, and how to prevent it.
- * @param suggestsFrom  the member has subscriptions, and its group has logs
+ * @param hasCatchUp  the member has subscriptions, and its group has logs
  */
-export function exclusionText(reason: ExclusionReason, resumption: Resumption, suggestsFrom = false): string {
+export function exclusionText(reason: ExclusionReason, resumption: Resumption, hasCatchUp = false): string {
   const [cause, remedy] = CAUSES[reason]
-  const cost = costOf(resumption) + (suggestsFrom ? `. ${FROM_ADVICE}` : '')
+  const cost = costOf(resumption, hasCatchUp) + (hasCatchUp && reason === 'slow' ? `. ${FROM_ADVICE}` : '')
   return `this member was excluded (${reason}), because ${cause}. It rejoins by itself. ${cost}. ${remedy}`
 }
 
-function costOf(resumption: Resumption): string {
-  if (resumption === undefined) return 'It may have missed messages, and its own last ones may be lost'
+function costOf(resumption: Resumption, hasCatchUp: boolean): string {
+  const lost = 'and its own last ones may be lost'
+  if (resumption === undefined)
+    return hasCatchUp
+      ? `${CATCH_UP}. It may have missed other messages, ${lost}`
+      : `It may have missed messages, ${lost}`
   if (resumption === 'checkpoint') return "It catches up from the group's latest checkpoint"
   const { channels, hasUnconfirmed } = resumption
   const sentences = ["It catches up on the group's messages from the log"]
-  if (channels.length > 0)
-    sentences.push(`Channels and topics are not replayed, so it may have missed messages on ${listed(channels)}`)
+  if (channels.length > 0) sentences.push(CATCH_UP, `Other readers may have missed messages on ${listed(channels)}`)
   if (hasUnconfirmed) sentences.push('The last messages that it sent with `offer` or `tell` may be lost')
   return sentences.join('. ')
 }

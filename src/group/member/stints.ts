@@ -49,7 +49,7 @@ export function rejoin(member: ContinuingMember, event: Extract<EngineEvent, { t
   const { context, sends, services, dispatcher, diagnostics, windDown, leaving } = member
   const { reason } = event
   const unreplayed = unreplayedBy(member)
-  const suggestsFrom = context.hasHistory && windDown.readers.hasSubscriptions
+  const hasCatchUp = context.hasHistory && windDown.readers.hasSubscriptions
   sends.hasUnconfirmed = false
   // The next engine begins from the log, which must not be half that of another member.
   context.journal?.undoReplacement()
@@ -58,7 +58,7 @@ export function rejoin(member: ContinuingMember, event: Extract<EngineEvent, { t
   context.driver.restart(engine)
   // This comes after the restart, so that services see that this member has no view.
   endStint(member, event, reason)
-  diagnostics.onExcluded(incarnation, reason, unreplayed, suggestsFrom)
+  diagnostics.onExcluded(incarnation, reason, unreplayed, hasCatchUp)
   context.waits.begin()
   services.transfer.abandon()
   if (context.lifecycle.isLeaving) leaving.depart()

@@ -66,6 +66,8 @@ export class Receiver {
   readonly #full = new Set<TopicSubscription>()
   /** The number of calls of `pause` that are in effect. */
   #pauses = 0
+  /** The same for the repair, whose pauses outlast the membership. */
+  #repairPauses = 0
   #resume: (() => void) | undefined
   #view: View
   #hasMerged = false
@@ -88,15 +90,14 @@ export class Receiver {
       full: this.#full,
       subscriptions: () => this.#subscriptions,
       hasCallbacks: () => this.#audiences.some(({ routes }) => routes.hasSubscribers),
-      hasUnread: () => channel.events.hasUnread || this.#repair.isActive,
+      hasUnread: () => channel.events.hasUnread,
     })
     this.#repair = new GapRepair(channel, {
       readers: () => this.#audiences,
       deliver: (route, publication) => this.#deliver(route, publication),
-      isFull: () => this.#full.size > 0,
       isStarting: subscription => this.#starting.has(subscription),
       restart: subscriptions => this.#restart(subscriptions),
-      regulate: () => this.#regulate(),
+      pause: () => this.#pauseForRepair(),
     })
     channel.on('merged', () => {
       this.#hasMerged = true
@@ -163,6 +164,10 @@ export class Receiver {
     if (hasRoom && this.#full.delete(subscription)) this.#regulate()
   }
 
+  onRoom(subscription: TopicSubscription): void {
+    this.#repair.onRoom(subscription)
+  }
+
   onResumed(subscription: TopicSubscription, hasSkippedPlain: boolean): void {
     if (this.#repair.resume(subscription, hasSkippedPlain)) return
     this.#restart([subscription])
@@ -185,12 +190,21 @@ export class Receiver {
     }
   }
 
+  #pauseForRepair(): () => void {
+    this.#repairPauses++
+    this.#regulate()
+    return () => {
+      this.#repairPauses--
+      this.#regulate()
+    }
+  }
+
   #receive(message: Message): void {
-    this.#repair.onMessage(message)
     if (message === this.#mirrored.first?.message) {
       const publication = this.#mirrored.shift()!
       this.#readCount++
-      for (const { routes } of this.#audiences) this.#deliver(routes.of(publication.topic), publication)
+      for (const { routes } of this.#audiences)
+        this.#deliver(this.#repair.liveRoute(routes.of(publication.topic), message, true), publication)
       return
     }
     for (const { routes } of this.#audiences) {
@@ -204,7 +218,7 @@ export class Receiver {
       const isExclusive = route.readers === 1 && this.#audiences.length === 1
       const start = message.start + route.head.length
       const end = message.start + message.length
-      this.#deliver(route, {
+      this.#deliver(this.#repair.liveRoute(route, message, false), {
         topic: route.topic as string,
         value: message.block,
         start,
@@ -248,8 +262,7 @@ export class Receiver {
     // A subscription cannot be read until it has started. Only parking lets its start pass a paused channel, and there
     // is none in a Byzantine group or between views.
     const isFull = hasParking ? this.#full.size > 0 : [...this.#full].some(each => !this.#starting.has(each))
-    if (this.#full.size === 0) this.#repair.wake()
-    const isPaused = isFull || this.#isMissedDue || this.#repair.isActive || (this.#pauses > 0 && !this.#hasLeft)
+    const isPaused = isFull || this.#isMissedDue || this.#repairPauses > 0 || (this.#pauses > 0 && !this.#hasLeft)
     const resume = this.#resume
     this.#resume = isPaused ? (resume ?? this.channel.events.pause()) : undefined
     // Otherwise each message would enter the scope by itself.

@@ -21,9 +21,8 @@ const HUNG_MS = 1_000
  * What a subscription does with new messages. It is 'open' unless it was hung when its member was excluded as slow.
  * From then until its next read, it holds nobody up: it is 'draining' the messages from before the exclusion, is 'shut'
  * at the gap, and is 'skipping' once a later message has come. So the gap is longer for this reader alone.
- * It is 'deferred' instead if it will read the gap from the history.
  */
-type Intake = 'open' | 'draining' | 'shut' | 'skipping' | 'deferred'
+type Intake = 'open' | 'draining' | 'shut' | 'skipping'
 
 /** What a subscription starts with, and continues with after a gap. */
 export interface RetainedStart {
@@ -45,6 +44,8 @@ export interface SubscriptionHost {
    * @param hasRoom  whether it is no longer full
    */
   onProgress(subscription: TopicSubscription, hasRoom: boolean): void
+  /** `hasRoom` may have become true. */
+  onRoom(subscription: TopicSubscription): void
   /** The subscription has skipped messages, and takes them again. */
   onResumed(subscription: TopicSubscription, hasSkippedPlain: boolean): void
   onClosed(subscription: TopicSubscription): void
@@ -126,8 +127,9 @@ export class TopicSubscription implements Subscription, Reader {
     return this.slowsPublishers && this.#missed === undefined
   }
 
-  get isHung(): boolean {
-    return this.#intake !== 'open'
+  /** Whether it is ready for a call of `add`. */
+  get hasRoom(): boolean {
+    return this.#intake === 'open' && !this.#isFull && this.#load() <= this.#highWaterMark / 2
   }
 
   get isEnded(): boolean {
@@ -240,18 +242,23 @@ export class TopicSubscription implements Subscription, Reader {
    */
   push(publication: Publication): boolean {
     if (this.#intake !== 'open' && this.#intake !== 'draining') return this.#skip(publication)
-    const hadUnread = this.#backlog.size > 0 || this.#hasUnread()
-    this.dropped += this.#backlog.push(publication)
-    this.#beganAt = 0
     const ahead = this.#ahead
-    if (ahead !== undefined) ahead.bytesLeft -= bytesOf(publication)
-    if (this.#readers.size > 0) this.#serve()
-    if (!hadUnread && this.#backlog.size > 0) this.#onBehind()
+    this.add(publication)
     if (this.#isFull || this.#load() < this.#highWaterMark || this.#intake === 'draining') return false
     if (ahead !== undefined && this.#load() < ahead.load && ahead.bytesLeft > 0) return false
     this.#isFull = this.slowsPublishers || this.#catchUps > this.#laggedAt
     if (this.#isFull) this.#stuckSinceMs = this.#feed.internals().clock.now()
     return this.#isFull
+  }
+
+  /** Like `push`, but it never holds the bus up. */
+  add(publication: Publication): void {
+    const hadUnread = this.#backlog.size > 0 || this.#hasUnread()
+    this.dropped += this.#backlog.push(publication)
+    this.#beganAt = 0
+    if (this.#ahead !== undefined) this.#ahead.bytesLeft -= bytesOf(publication)
+    if (this.#readers.size > 0) this.#serve()
+    if (!hadUnread && this.#backlog.size > 0) this.#onBehind()
   }
 
   /** A reader that merely lags loses nothing but the messages that are published while its member is out. */
@@ -263,9 +270,9 @@ export class TopicSubscription implements Subscription, Reader {
     this.#feed.onProgress(this, true)
   }
 
-  /** The hung subscription ignores all messages until its next read. */
-  defer(): void {
-    this.#intake = 'deferred'
+  /** The channel has reached a gap. */
+  shutIfHung(): void {
+    if (this.#intake === 'draining') this.#intake = 'shut'
   }
 
   /** Makes the bus stop waiting for the reader, unless that catches up in the first turn in which it may run. */
@@ -292,7 +299,7 @@ export class TopicSubscription implements Subscription, Reader {
    * Holds back later messages until `retain` is called. Its values replace any retained values that are still unread.
    */
   awaitRetained(): void {
-    if (this.#intake === 'draining' || this.#intake === 'deferred') this.#intake = 'shut'
+    this.shutIfHung()
     if (this.#earlier.size === 0) [this.#earlier, this.#backlog] = [this.#backlog, this.#earlier]
     while (this.#backlog.size > 0) this.dropped += this.#earlier.push(this.#backlog.shift()!)
     this.#hasGap = this.#missed !== undefined
@@ -339,7 +346,6 @@ export class TopicSubscription implements Subscription, Reader {
   }
 
   #skip({ isRetain }: Publication): false {
-    if (this.#intake === 'deferred') return false
     this.dropped++
     this.#hasSkippedPlain ||= !isRetain
     if (this.#intake === 'skipping') return false
@@ -350,7 +356,7 @@ export class TopicSubscription implements Subscription, Reader {
   }
 
   #reopen(): void {
-    const hasSkipped = this.#intake === 'skipping' || this.#intake === 'deferred'
+    const hasSkipped = this.#intake === 'skipping'
     const hasSkippedPlain = this.#hasSkippedPlain
     this.#intake = 'open'
     this.#hasSkippedPlain = false
@@ -476,6 +482,7 @@ export class TopicSubscription implements Subscription, Reader {
   }
 
   #reportProgress(): void {
+    this.#feed.onRoom(this)
     if (!this.#isFull) return
     // A subscription that drops messages has room only once its reader has caught up, which `watchLag` relies on.
     const hasRoom = this.slowsPublishers ? this.#load() <= this.#highWaterMark / 2 : this.isAwaited && !this.#isResting

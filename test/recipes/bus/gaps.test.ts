@@ -123,6 +123,48 @@ describe.each(['logs', 'serve'] as const)('in the form %s', form => {
   })
 })
 
+test('a slow loop that reads a long gap holds up no publisher and no other reader', SLOW, async () => {
+  const { sim, a, c, bus, publisher, read } = await open('serve', { limits: { windowBytesMax: 16_384 } })
+  const got: number[] = []
+  bus.subscribe('n', { highWaterMark: 10, callback: ({ data }) => sim.sleep(50).then(() => got.push(data.n)) })
+  const alarms = read('alarm')
+  let next = 0
+  const publish = () => publisher.publish('n', { n: next++, padding: new Uint8Array(4_000) })
+  await sim.run(300)
+  sim.partition(['c'])
+  await sim.runUntil(() => a.view.members.every(({ name }) => name !== 'c'))
+  await sim.until(Promise.all(upTo(200).map(publish)))
+  await sim.untilWhole()
+  await sim.until(publisher.publish('alarm', 1))
+  await sim.run(200)
+  expect(alarms).toEqual([1])
+  let waitMsMax = 0
+  for (; next < 450; await sim.run(100)) {
+    const beganMs = sim.nowMs
+    await sim.until(publish())
+    waitMsMax = Math.max(waitMsMax, sim.nowMs - beganMs)
+  }
+  expect(waitMsMax).toBeLessThan(100)
+  expect([got, c.stats().subscriptions]).toEqual([upTo(next), []])
+})
+
+test('a subscription that is still reading a gap continues through the next one', SLOW, async () => {
+  const { sim, bus, publish, stall } = await open('logs')
+  const subscription = bus.subscribe('n', { highWaterMark: 2 })
+  let next = 0
+  const publishSome = async () => {
+    for (const retain of [false, true, false, false]) await publish('n', next++, { retain })
+  }
+  for (let round = 0; round < 2; round++) {
+    await stall(publishSome)
+    await publishSome()
+  }
+  const got = collect(subscription)
+  await sim.run(500)
+  await publishSome()
+  expect(got).toEqual(upTo(next))
+})
+
 test('a subscription throws if the servers no longer have its gap', SLOW, async () => {
   allowWarnings('TUTTI_HISTORY_SHORT')
   const log = { dir: 'log', checkpointBytes: 20_000, keepBytes: 20_000 }
