@@ -12,7 +12,7 @@ import type { MemberGap } from '../../services/feed/gaps.js'
 import { EVERYTHING } from '../../services/feed/selector.js'
 import type { Feed } from '../../services/feed/service.js'
 import type { Publication } from './backlog.js'
-import { CatchUp, type LaggingReader, type LiveChannel } from './catch-up.js'
+import { GapFill, type LaggingReader, type LiveChannel } from './gap-fill.js'
 import { matcherOf } from './patterns.js'
 import type { Route, Routes } from './routes.js'
 import { TopicSubscription } from './subscription.js'
@@ -47,11 +47,12 @@ export class GapRepair {
   readonly #feed: Pick<Feed, 'delivered' | 'gaps'> | undefined
   readonly #stopWatching: (() => void) | undefined
   /** The readers that get their ordered messages from the history. */
-  readonly #lagging = new Map<Reader, CatchUp>()
+  readonly #lagging = new Map<Reader, GapFill>()
   /** While there are any: the token up to which the channel has been read. */
   #readToken = 0
   /** The readers that wait for the answers of the other members. The channel stays unread meanwhile. */
   readonly #inDoubt = new Set<Reader>()
+  readonly #evidence = new WeakMap<MemberGap, Promise<GapEvidence>>()
   /** The subscriptions whose last gap was filled. They have had every change of the retained values. */
   readonly #filled = new WeakSet<TopicSubscription>()
   /** The token up to which the first retained values of a subscription may reach. */
@@ -85,10 +86,12 @@ export class GapRepair {
     const readers: Reader[] = []
     for (const { routes, subscriptions, acceptsGaps } of this.#host.readers()) {
       for (const subscription of subscriptions) this.#filled.delete(subscription)
-      if (!acceptsGaps()) readers.push(...routes.strict.keys(), ...subscriptions.values().filter(each => each.isStrict))
+      if (acceptsGaps()) continue
+      for (const subscriber of routes.strict.keys()) readers.push(subscriber)
+      for (const subscription of subscriptions) if (subscription.isStrict) readers.push(subscription)
     }
     const current = readers.filter(each => !this.#lagging.has(each))
-    for (const catchUp of this.#lagging.values()) catchUp.gap = undefined
+    for (const fill of this.#lagging.values()) fill.gap = undefined
     if (gap?.range === undefined) {
       void this.#settle([...this.#lagging.keys()], undefined)
       return void this.#settle(current, gap)
@@ -96,8 +99,8 @@ export class GapRepair {
     this.#readToken = gap.range.until
     // Subscribers share one place, because they get the messages of all their topics in one order.
     const subscribers = current.filter(each => typeof each === 'function')
-    if (subscribers.length > 0) void this.#catchUp(subscribers, gap)
-    for (const each of current) if (each instanceof TopicSubscription) void this.#catchUp([each], gap)
+    if (subscribers.length > 0) void this.#fill(subscribers, gap)
+    for (const each of current) if (each instanceof TopicSubscription) void this.#fill([each], gap)
     for (const each of this.#lagging.keys()) if (each instanceof TopicSubscription) each.shutIfHung()
   }
 
@@ -106,9 +109,9 @@ export class GapRepair {
     if (this.#lagging.size === 0 || message.token === undefined) return route
     this.#readToken = Number(message.token)
     const isLive = (reader: Reader): boolean => {
-      const catchUp = this.#lagging.get(reader)
-      if (catchUp !== undefined && !isRetain) catchUp.gap = undefined
-      return catchUp === undefined
+      const fill = this.#lagging.get(reader)
+      if (fill !== undefined && !isRetain) fill.gap = undefined
+      return fill === undefined
     }
     const { topic, subscribers, subscriptions } = route
     return { topic, subscribers: subscribers.filter(isLive), subscriptions: subscriptions.filter(isLive) }
@@ -151,12 +154,12 @@ export class GapRepair {
   }
 
   /** @param readers  one subscription, or subscribers */
-  async #catchUp(readers: readonly Reader[], gap: MemberGap): Promise<void> {
+  async #fill(readers: readonly Reader[], gap: MemberGap): Promise<void> {
     const subscription = readers[0] instanceof TopicSubscription ? readers[0] : undefined
-    const isHeld = (reader: Reader): boolean => this.#lagging.get(reader) === catchUp
+    const isHeld = (reader: Reader): boolean => this.#lagging.get(reader) === fill
     const isGone = (): boolean => !readers.some(isHeld)
-    const catchUp: CatchUp = new CatchUp(this.#live, { ...this.#intakeOf(subscription, isHeld), isGone }, gap)
-    for (const reader of readers) this.#lagging.set(reader, catchUp)
+    const fill: GapFill = new GapFill(this.#live, { ...this.#intakeOf(subscription, isHeld), isGone }, gap)
+    for (const reader of readers) this.#lagging.set(reader, fill)
     // Its first retained values may come from after the gap, so the retained messages of the gap would be a step back.
     const isAhead =
       subscription !== undefined &&
@@ -164,14 +167,14 @@ export class GapRepair {
     if (isAhead) this.#host.restart([subscription])
     let cause: unknown
     try {
-      await catchUp.run(gap.range!, isAhead, () => {
+      await fill.run(gap.range!, isAhead, () => {
         for (const reader of readers.filter(isHeld)) this.#release(reader)
         if (subscription !== undefined) this.#filled.add(subscription)
       })
     } catch (error) {
       cause = error
     }
-    await this.#settle(readers.filter(isHeld), catchUp.gap, cause)
+    await this.#settle(readers.filter(isHeld), fill.gap, cause)
   }
 
   #intakeOf(
@@ -203,7 +206,8 @@ export class GapRepair {
       this.#inDoubt.add(reader)
     }
     const resume = this.#host.pause()
-    const evidence = await (gap && this.#feed!.gaps.inquire(gap, this.#channel.channelId.tag))
+    const { tag } = this.#channel.channelId
+    const evidence = await (gap && this.#evidence.getOrInsertComputed(gap, () => this.#feed!.gaps.inquire(gap, tag)))
     for (const reader of readers) this.#inDoubt.delete(reader)
     this.#conclude(new Set(readers), evidence, cause)
     resume()

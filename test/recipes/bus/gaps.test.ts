@@ -165,6 +165,20 @@ test('a subscription that is still reading a gap continues through the next one'
   expect(got).toEqual(upTo(next))
 })
 
+test('a subscription returns to the live messages although they never pause', SLOW, async () => {
+  const { sim, c, publisher, stall, read } = await open('serve')
+  const got = read('n')
+  let [next, isOver] = [0, false]
+  const flow = async () => {
+    for (; !isOver; await sim.sleep(2)) void publisher.publish('n', next++, { safe: false })
+  }
+  await stall(async () => void flow())
+  expect(c.stats().subscriptions).toEqual([])
+  isOver = true
+  await sim.run(500)
+  expect(got).toEqual(upTo(next))
+})
+
 test('a subscription throws if the servers no longer have its gap', SLOW, async () => {
   allowWarnings('TUTTI_HISTORY_SHORT')
   const log = { dir: 'log', checkpointBytes: 20_000, keepBytes: 20_000 }

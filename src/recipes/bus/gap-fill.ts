@@ -26,7 +26,7 @@ export interface LiveChannel {
  * Gives a reader the ordered messages from the history, at the reader's own pace, until it has reached the place of the
  * channel. The live copies pass it meanwhile, so it holds nobody up.
  */
-export class CatchUp {
+export class GapFill {
   /** Undefined once the reader lacks more than this gap. */
   gap: MemberGap | undefined
   readonly #live: LiveChannel
