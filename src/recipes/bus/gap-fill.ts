@@ -23,7 +23,7 @@ export interface LiveChannel {
 }
 
 /**
- * Gives a reader the ordered messages from the history, at the reader's own pace, until it has reached the place of the
+ * Gives a reader its messages from the history, at the reader's own pace, until it has reached the place of the
  * channel. The live copies pass it meanwhile, so it holds nobody up.
  */
 export class GapFill {

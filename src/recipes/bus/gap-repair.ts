@@ -46,7 +46,7 @@ export class GapRepair {
   /** Undefined in a Byzantine group. */
   readonly #feed: Pick<Feed, 'delivered' | 'gaps'> | undefined
   readonly #stopWatching: (() => void) | undefined
-  /** The readers that get their ordered messages from the history. */
+  /** The readers that get their messages from the history. */
   readonly #lagging = new Map<Reader, GapFill>()
   /** While there are any: the token up to which the channel has been read. */
   #readToken = 0
@@ -101,13 +101,12 @@ export class GapRepair {
     const subscribers = current.filter(each => typeof each === 'function')
     if (subscribers.length > 0) void this.#fill(subscribers, gap)
     for (const each of current) if (each instanceof TopicSubscription) void this.#fill([each], gap)
-    for (const each of this.#lagging.keys()) if (each instanceof TopicSubscription) each.shutIfHung()
   }
 
   /** Returns the readers of a live message that do not get it from the history. */
   liveRoute(route: Route, message: Message, isRetain: boolean): Route {
-    if (this.#lagging.size === 0 || message.token === undefined) return route
-    this.#readToken = Number(message.token)
+    if (this.#lagging.size === 0) return route
+    this.#readToken = Number(message.token ?? this.#readToken)
     const isLive = (reader: Reader): boolean => {
       const fill = this.#lagging.get(reader)
       if (fill !== undefined && !isRetain) fill.gap = undefined

@@ -270,11 +270,6 @@ export class TopicSubscription implements Subscription, Reader {
     this.#feed.onProgress(this, true)
   }
 
-  /** The channel has reached a gap. */
-  shutIfHung(): void {
-    if (this.#intake === 'draining') this.#intake = 'shut'
-  }
-
   /** Makes the bus stop waiting for the reader, unless that catches up in the first turn in which it may run. */
   async watchLag(): Promise<void> {
     const catchUps = this.#catchUps
@@ -299,7 +294,7 @@ export class TopicSubscription implements Subscription, Reader {
    * Holds back later messages until `retain` is called. Its values replace any retained values that are still unread.
    */
   awaitRetained(): void {
-    this.shutIfHung()
+    if (this.#intake === 'draining') this.#intake = 'shut'
     if (this.#earlier.size === 0) [this.#earlier, this.#backlog] = [this.#backlog, this.#earlier]
     while (this.#backlog.size > 0) this.dropped += this.#earlier.push(this.#backlog.shift()!)
     this.#hasGap = this.#missed !== undefined
