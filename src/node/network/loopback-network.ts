@@ -3,7 +3,7 @@ import { messageOf, TuttiError } from '../../base/errors.js'
 import { forwardingTo, NetworkDecorator } from '../../base/network-decorator.js'
 import type { NetworkHandler, NetworkPort } from '../../base/ports.js'
 import { addressFor, NoLink } from '../addresses/interface-choice.js'
-import { type InterfaceAddress, LOOPBACK, loopbackInterface, namesLoopback } from '../addresses/interfaces.js'
+import { type InterfaceAddress, LOOPBACK, loopbackInterface, namesLoopback, stateOf } from '../addresses/interfaces.js'
 import { everySecond } from '../process/every-second.js'
 import type { HostGuard } from './host-guard.js'
 import { LanDoor } from './lan-door.js'
@@ -119,11 +119,11 @@ class NetworkWithDoor extends NetworkDecorator {
     if (wanted === undefined) this.#door.listenEverywhere()
   }
 
-  /** Undefined while the host has no link in the IP version of `address`. */
+  /** Undefined while the host has no usable address in the IP version of `address`. */
   async #lanInterface(address: string): Promise<InterfaceAddress | undefined> {
     try {
       const at = await addressFor({ interface: this.#options.interface, address, port: this.#options.port })
-      return at.loopback ? undefined : at
+      return at.loopback || stateOf(at) !== 'usable' ? undefined : at
     } catch (error) {
       if (error instanceof TuttiError && error.code === 'ERR_TUTTI_INTERFACE') return undefined
       throw error

@@ -96,6 +96,8 @@ describe.runIf(isPossible)('nothing but knocks leaves the host (root)', () => {
       configure(n + 10)
       await delay(2_200)
     }
+    // Linux checks a new IPv6 address for up to two seconds, and no socket can use it meanwhile.
+    await expect.poll(captured).toContain(KNOCK)
     expect(captured().map(hex => (hex === KNOCK ? 'knock' : hex.slice(0, 64)))).toEqual(['knock'])
   })
 })
