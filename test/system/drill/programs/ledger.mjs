@@ -22,7 +22,6 @@ const group = await join('ledger', {
   },
   log: { dir: `data/${name}` },
   receive: false,
-  exitOnFailure: true,
 })
 watch(group)
 group.on('faulty', ({ member }) => record('conviction', { member: member.name }))

@@ -12,7 +12,6 @@ const group = await join('orders', {
   peers,
   secret: readFileSync('secret'),
   leaveOn: ['SIGINT', 'SIGTERM'],
-  exitOnFailure: true,
   waiting: ({ remedy }) => note(`waiting: ${remedy}`),
 })
 watch(group)

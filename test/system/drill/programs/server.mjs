@@ -15,7 +15,6 @@ export const group = await join('orders', {
   confirm: 'majority',
   failureTimeoutMs: 3_000,
   leaveOn: ['SIGINT', 'SIGTERM'],
-  exitOnFailure: true,
   waiting: ({ remedy }) => console.log(`waiting: ${remedy}`),
 })
 watch(group)
