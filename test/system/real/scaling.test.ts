@@ -19,9 +19,13 @@ test('servers are added, replaced, removed and retuned under writes', async () =
   await deployment.start('de', { servers: 5, failureTimeoutMs })
   await deployment.expectWhole('abcde')
 
-  await deployment.start('fgh', { servers: 3, failureTimeoutMs })
-  await deployment.ask('f', 'lock')
-  await deployment.stop('abcde')
+  // The group has room for one server beyond its number.
+  for (const [added, retired] of ['fa', 'gb', 'hc']) {
+    await deployment.start(added, { servers: 3, failureTimeoutMs })
+    await deployment.ask(added, 'lock')
+    await deployment.stop(retired)
+  }
+  await deployment.stop('de')
   await deployment.expectWhole('fgh')
 
   await deployment.roll('g', { servers: 1, failureTimeoutMs })
