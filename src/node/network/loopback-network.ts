@@ -3,7 +3,7 @@ import { messageOf, TuttiError } from '../../base/errors.js'
 import { forwardingTo, NetworkDecorator } from '../../base/network-decorator.js'
 import type { NetworkHandler, NetworkPort } from '../../base/ports.js'
 import { addressFor, NoLink } from '../addresses/interface-choice.js'
-import { type InterfaceAddress, LOOPBACK, loopbackInterface, namesLoopback, stateOf } from '../addresses/interfaces.js'
+import { type InterfaceAddress, LOOPBACK, loopbackInterface, namesLoopback } from '../addresses/interfaces.js'
 import { everySecond } from '../process/every-second.js'
 import type { HostGuard } from './host-guard.js'
 import { LanDoor } from './lan-door.js'
@@ -123,7 +123,8 @@ class NetworkWithDoor extends NetworkDecorator {
   async #lanInterface(address: string): Promise<InterfaceAddress | undefined> {
     try {
       const at = await addressFor({ interface: this.#options.interface, address, port: this.#options.port })
-      return at.loopback || stateOf(at) !== 'usable' ? undefined : at
+      // The guard also remembers the address, so that it knows this host's knocks if the address vanishes at once.
+      return !at.loopback && this.#options.guard.isHere(at.address) ? at : undefined
     } catch (error) {
       if (error instanceof TuttiError && error.code === 'ERR_TUTTI_INTERFACE') return undefined
       throw error
