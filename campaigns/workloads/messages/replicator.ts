@@ -1,5 +1,6 @@
 import type { Group } from '../../../src/group/group.js'
 import type { ChangeOrigin } from '../../../src/services/machines/contract.js'
+import { reliesOnServers } from '../../../src/services/replica/directory/kept-maps.js'
 import type { Replica } from '../../../src/services/replica/replica.js'
 import type { Simulation } from '../../../src/sim/simulation.js'
 import type { ScheduledReplica } from './state-plan.js'
@@ -49,9 +50,12 @@ export class Replicator {
       const next = { changes: changes + 1, hash: hashOf(`${hash} ${index} ${change}`) }
       return next
     }
+    const { view } = this.#group.internals.replicas!.position
     const replica = await this.#group.replicate<Chain, string>(NAME, {
       initial: () => ({ changes: 0, hash: 0 }),
       apply,
+      // The plan may open it at a minority of the servers, where its first change would wait.
+      expendable: reliesOnServers(view),
     })
     this.#replica = replica
     replica.on('change', (_, { from, token }) => {
